@@ -35,10 +35,12 @@ func UnhealthyMembers(s *state.Observed) (out []string) {
 			out = append(out, name+" has not started"+ProblemSuffix(s, i)+unreachableFromSource(s, i))
 		case s.IsCorrupt(m):
 			out = append(out, name+" is unhealthy: its data differs from that of the other members")
+		case FailsReads(s, i):
+			out = append(out, name+" is unhealthy: "+describeFailingReads(s, i))
 		case !m.Healthy:
 			out = append(out, name+" is unhealthy"+cmp.Or(ProblemSuffix(s, i), afterColon(CallFailure(s.View.Complaints[m.ID])))+unreachableFromSource(s, i))
 		case m.Learner:
-			out = append(out, name+" is still a learner"+unreachableFromSource(s, i))
+			out = append(out, name+" is still a learner"+unreachableFromSource(s, i)+promotionWait(s, i))
 		}
 	}
 	return out

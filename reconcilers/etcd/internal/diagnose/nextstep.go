@@ -121,11 +121,14 @@ type losses struct {
 }
 
 func countLosses(s *state.Observed) (l losses) {
+	// Full nodes are no reason to give up all data. But the scheduler names one obstacle per node, so they may
+	// hide that a volume's node is gone, and a recovery from a survivor stays on offer.
+	hasSurvivor := slices.ContainsFunc(s.Etcd.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State == v1alpha1.DiskLog })
 	for _, d := range s.Etcd.Status.Disks {
 		ordinal, _ := s.Names.Ordinal(d.Name)
 		isRetained := slices.ContainsFunc(s.Etcd.Status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool { return v.Member == d.Name })
 		switch pod := s.Pod(ordinal); {
-		case d.State == v1alpha1.DiskLog && pod != nil && EtcdCrash(s, pod) != "" && !isVolumeFull(statusOf(pod.Status.ContainerStatuses, render.EtcdContainer)):
+		case d.State == v1alpha1.DiskLog && pod != nil && EtcdCrash(s, pod) != "" && MayBeDamaged(pod):
 			l.crashing = append(l.crashing, d.Name)
 		case d.State == v1alpha1.DiskLog:
 			l.intact = append(l.intact, d.Name)
@@ -138,6 +141,8 @@ func countLosses(s *state.Observed) (l losses) {
 			if l.gone = append(l.gone, d.Name); !slices.Contains(l.nodes, pod.Spec.NodeName) {
 				l.nodes = append(l.nodes, pod.Spec.NodeName)
 			}
+		case !hasSurvivor && lacksCapacity(pod) && !strings.Contains(strings.ToLower(Unschedulable(pod).Message), "volume"):
+			l.silent = append(l.silent, d.Name)
 		case Unschedulable(pod) != nil && !isRetained && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor:
 			l.gone, l.unscheduled = append(l.gone, d.Name), append(l.unscheduled, d.Name)
 		default:

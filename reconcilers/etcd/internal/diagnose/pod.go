@@ -4,7 +4,6 @@ package diagnose
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -36,7 +35,7 @@ const (
 // not failed, or has succeeded since.
 func AgentResult(pod *corev1.Pod) agent.Result {
 	s := prepareStatus(pod)
-	if t := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated); t != nil && t.ExitCode != 0 {
+	if t := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated); t != nil && t.ExitCode != 0 && !wasKilled(t) {
 		return agent.ParseResult(t.Message)
 	}
 	return agent.Result{}
@@ -93,36 +92,18 @@ func isStable(s *state.Observed, c corev1.ContainerStatus) bool {
 
 // IsEtcdRunning reports whether etcd runs in a pod, and is not merely between two crashes.
 func IsEtcdRunning(s *state.Observed, pod *corev1.Pod) bool {
-	c := statusOf(pod.Status.ContainerStatuses, render.EtcdContainer)
+	c := etcdStatus(pod)
 	return c.State.Running != nil && c.RestartCount == 0 || isStable(s, c)
 }
 
 // EtcdProcess identifies the etcd process in a pod. It changes with each restart.
 func EtcdProcess(pod *corev1.Pod) string {
-	return fmt.Sprintf("%s/%d", pod.UID, statusOf(pod.Status.ContainerStatuses, render.EtcdContainer).RestartCount)
-}
-
-// damageSigns are parts of the errors with which etcd exits if its files are intact but do not fit
-// together, as after a lost write or with an old copy of the volume. The agent's check cannot see that.
-var damageSigns = []string{
-	"is out of range [lastIndex(", "failed to recover v3 backend from snapshot", "failed to find database snapshot file", "freepages: failed to get all reachable pages",
-	"crc mismatch", // The agent reads only the newest segments of the WAL, and etcd reads all of them.
-}
-
-// ReportedDamage returns the error with which etcd last exited, if that shows a damaged volume.
-func ReportedDamage(pod *corev1.Pod) string {
-	c := statusOf(pod.Status.ContainerStatuses, render.EtcdContainer)
-	if last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); last != nil && c.State.Running == nil {
-		if text := lastError(strings.Split(last.Message, "\n")); slices.ContainsFunc(damageSigns, func(sign string) bool { return strings.Contains(text, sign) }) {
-			return text
-		}
-	}
-	return ""
+	return fmt.Sprintf("%s/%d", pod.UID, etcdStatus(pod).RestartCount)
 }
 
 // KeepsExiting reports whether etcd in an unready pod has exited often and recently, with any exit code.
 func KeepsExiting(s *state.Observed, pod *corev1.Pod) bool {
-	c := statusOf(pod.Status.ContainerStatuses, render.EtcdContainer)
+	c := etcdStatus(pod)
 	return !conditions.IsPodReady(pod) && c.RestartCount >= crashLoopRestarts && !isStable(s, c)
 }
 
@@ -138,7 +119,7 @@ func isCrashLooping(s *state.Observed, pod *corev1.Pod, c corev1.ContainerStatus
 
 // EtcdCrash describes the crash loop of etcd in a pod, or is empty.
 func EtcdCrash(s *state.Observed, pod *corev1.Pod) string {
-	if c := statusOf(pod.Status.ContainerStatuses, render.EtcdContainer); IsPrepared(pod) && isCrashLooping(s, pod, c) {
+	if c := etcdStatus(pod); IsPrepared(pod) && isCrashLooping(s, pod, c) {
 		return describeCrash(c)
 	}
 	return ""
@@ -146,36 +127,6 @@ func EtcdCrash(s *state.Observed, pod *corev1.Pod) string {
 
 func describeCrash(c corev1.ContainerStatus) string {
 	return "container " + c.Name + " keeps crashing" + LastExit(c)
-}
-
-// LastExit returns the exit code and the last error of a container that has terminated before.
-func LastExit(c corev1.ContainerStatus) string {
-	last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-	text := fmt.Sprintf(" (exit code %d)", last.ExitCode)
-	if line := lastError(strings.Split(last.Message, "\n")); line != "" {
-		text += ": " + line
-	}
-	return text
-}
-
-// lastError returns the last error or panic in etcd's JSON log, or else the last line.
-func lastError(lines []string) string {
-	last := ""
-	for _, line := range slices.Backward(lines) {
-		line = strings.TrimSpace(line)
-		var entry struct{ Level, Msg, Error string }
-		switch {
-		case line == "":
-			continue
-		case strings.HasPrefix(line, "panic: "):
-			return line
-		case json.Unmarshal([]byte(line), &entry) == nil && slices.Contains([]string{"error", "fatal", "panic"}, entry.Level):
-			return strings.TrimSuffix(entry.Msg+": "+entry.Error, ": ")
-		case last == "":
-			last = line
-		}
-	}
-	return last
 }
 
 // ReplaceCommand returns the command that gives a member a new volume, so that it joins again.

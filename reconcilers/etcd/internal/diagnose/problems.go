@@ -1,11 +1,13 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -23,18 +25,21 @@ type Problem struct {
 
 // PodProblem returns the first problem of a pod.
 func PodProblem(s *state.Observed, pod *corev1.Pod) Problem {
+	if d := displacement(s, pod, ownDisplacement(pod)); d.Reason != "" {
+		return d.Problem
+	}
 	if !pod.DeletionTimestamp.IsZero() {
 		return Problem{Text: "pod is terminating"}
 	}
 	if rejected := Unschedulable(pod); rejected != nil {
-		return Problem{"pod cannot be scheduled: " + rejected.Message, "Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage"}
+		return Problem{"pod cannot be scheduled: " + rejected.Message, schedulingRemedy(pod)}
 	}
 	if result := AgentResult(pod); result.Text != "" {
 		return Problem{WithoutIDs(result.Text), agentRemedy(s, result.Cause)}
 	}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if isCrashLooping(s, pod, c) {
-			return Problem{describeCrash(c), crashRemedy(s, c)}
+			return Problem{describeCrash(c), crashRemedy(s, pod, c)}
 		}
 		// The kubelet alternates between these reasons, and the message must not change with them.
 		if w := c.State.Waiting; w != nil && (w.Reason == "ErrImagePull" || w.Reason == "ImagePullBackOff") {
@@ -52,13 +57,57 @@ func PodProblem(s *state.Observed, pod *corev1.Pod) Problem {
 	return Problem{}
 }
 
-// memberProblem is PodProblem for messages about a cluster that has formed. It also recognizes a lost
-// node, whose pods keep the last state that their kubelet reported.
+func schedulingRemedy(pod *corev1.Pod) string {
+	remedy := "Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage"
+	if requests := resourcesOf(pod, render.EtcdContainer).Requests; len(requests) > 0 && lacksCapacity(pod) {
+		remedy += fmt.Sprintf(". In spec.pod.resources.requests, cpu is %s and memory is %s", describeAmount(requests.Cpu()), describeAmount(requests.Memory()))
+	}
+	return remedy
+}
+
+// lacksCapacity reports whether the scheduler has found a node too full for a pod.
+func lacksCapacity(pod *corev1.Pod) bool {
+	rejected := Unschedulable(pod)
+	return rejected != nil && strings.Contains(rejected.Message, "Insufficient ")
+}
+
+// AwaitsContainers reports whether a pod has yet to get its node, its volumes or its network.
+func AwaitsContainers(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodPending && pod.DeletionTimestamp.IsZero() && !slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReadyToStartContainers && c.Status == corev1.ConditionTrue
+	})
+}
+
+// startObstacle is what the events of a pod or of its PVC say about a pod that does not get to its containers.
+func startObstacle(s *state.Observed, pod *corev1.Pod) Problem {
+	e := s.PodEvents[pod.Name].Obstacle
+	note := strings.TrimRight(e.Note, ". ")
+	switch {
+	case e.Reason == "" || !AwaitsContainers(pod):
+		return Problem{}
+	case e.Reason == state.ReasonProvisioningFailed:
+		return Problem{strings.TrimPrefix(strings.TrimSuffix(PodProblem(s, pod).Text, ".")+"; its volume cannot be provisioned: "+note, "; "),
+			"Check spec.storage.class, which is " + ptr.Deref(s.Etcd.Spec.Storage.Class, "not set") + ", and the provisioner of that StorageClass"}
+	case e.Reason == state.ReasonFailedSandbox:
+		return Problem{"the pod's sandbox cannot be created: " + note, "Check the network plugin and the container runtime of node " + pod.Spec.NodeName}
+	case e.Reason == state.ReasonFailedAttach:
+		return Problem{"a volume cannot be attached: " + note,
+			"Check the storage driver, and that no node other than " + pod.Spec.NodeName + " still has the volume. Do not delete the PVC"}
+	}
+	return Problem{"a volume cannot be mounted: " + note,
+		"Create the Secret or ConfigMap if one is missing, and otherwise check the storage driver on node " + pod.Spec.NodeName + ". Do not delete the PVC"}
+}
+
+// memberProblem is PodProblem for messages about members. It adds what events and agents say, and recognizes
+// a lost node, whose pods keep the last state that their kubelet reported.
 func memberProblem(s *state.Observed, pod *corev1.Pod) Problem {
 	if s.HasFormed() && isNodeNotReady(pod) {
 		return Problem{"node " + pod.Spec.NodeName + " is not ready", "Bring the nodes back, and their members rejoin automatically"}
 	}
-	return PodProblem(s, pod)
+	if !pod.DeletionTimestamp.IsZero() || pod.Status.Phase == corev1.PodFailed {
+		return PodProblem(s, pod)
+	}
+	return cmp.Or(memoryProblem(s, pod), startObstacle(s, pod), agentWait(s, pod), PodProblem(s, pod))
 }
 
 // isNodeNotReady needs no Node. When a node stops reporting, the node lifecycle controller sets Ready
@@ -89,27 +138,27 @@ const (
 	lostDataRemedy   = "If a majority of the members have lost their data, recover the quorum from a member that still has it, and restore a backup only if there is none"
 )
 
-func crashRemedy(s *state.Observed, c corev1.ContainerStatus) string {
+func crashRemedy(s *state.Observed, pod *corev1.Pod, c corev1.ContainerStatus) string {
 	logs := "Check the logs of container " + c.Name
-	switch {
+	switch exit := lastExit(c); {
+	case exit.Reason == reasonOOMKilled:
+		return memoryRemedy(s, pod, c.Name)
+	case wasKilled(exit): // Not every container runtime notices every kill for lack of memory.
+		return "The container was killed. If its node's kernel log shows a lack of memory, do the following. " + memoryRemedy(s, pod, c.Name)
 	case c.Name != render.EtcdContainer:
 		return logs
 	case isVolumeFull(c):
 		return fullVolumeRemedy
-	case s.HasFormed() && s.View == nil && s.Etcd.Status.RecoveryCommand == "":
+	case MayBeDamaged(pod) && s.HasFormed() && s.View == nil && s.Etcd.Status.RecoveryCommand == "":
 		return logs + ". " + lostDataRemedy
 	}
 	return logs
 }
 
-func isVolumeFull(c corev1.ContainerStatus) bool {
-	return strings.Contains(LastExit(c), "no space left on device")
-}
-
 // CrashRemedy is for a member whose etcd keeps crashing while the quorum can spare it.
 func CrashRemedy(s *state.Observed, ordinal int) string {
-	if crashRemedy(s, statusOf(s.Pod(ordinal).Status.ContainerStatuses, render.EtcdContainer)) == fullVolumeRemedy {
-		return fullVolumeRemedy + "."
+	if pod := s.Pod(ordinal); !MayBeDamaged(pod) {
+		return WithPeriod(crashRemedy(s, pod, etcdStatus(pod)))
 	}
 	return "If its logs show a damaged disk, replace the member, which the quorum can spare: " + ReplaceCommand(s.Names, ordinal)
 }
@@ -179,7 +228,7 @@ func Problems(s *state.Observed) (texts, remedies []string) {
 	for i := range s.SetReplicas() {
 		p := Problem{Text: "pod does not exist" + afterColon(s.PodCreationFailure)}
 		if pod := s.Pod(i); pod != nil {
-			if p = memberProblem(s, pod); s.Clock.Since(pod.CreationTimestamp.Time) < transientFor {
+			if p = memberProblem(s, pod); s.Clock.Since(pod.CreationTimestamp.Time) < transientFor && p != memoryProblem(s, pod) {
 				p.Remedy = ""
 			}
 		}

@@ -102,7 +102,7 @@ func countVoters(s *state.Observed) (c voterCount) {
 		case pod == nil || memberProblem(s, pod).Text != "":
 		case conditions.IsPodReady(pod):
 			c.running, c.ready = c.running+1, c.ready+1
-		case statusOf(pod.Status.ContainerStatuses, render.EtcdContainer).State.Running != nil:
+		case etcdStatus(pod).State.Running != nil:
 			c.running, c.starting = c.running+1, c.starting || s.Clock.Since(pod.CreationTimestamp.Time) < StartTimeout
 		}
 	}

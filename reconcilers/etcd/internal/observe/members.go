@@ -28,6 +28,7 @@ var (
 // ReadMembers reads the member list. Without one no member is removed, but the other steps still run.
 func (o *Observer) ReadMembers(ctx context.Context) error {
 	s := o.State
+	o.readReasons(ctx)
 	// Members also run while the StatefulSet is being recreated, and so do those of the source.
 	orphaned := s.Set == nil && s.HasFormed() && s.Replicas() > 0 && (len(s.Pods) > 0 || len(s.Etcd.Status.SourceEndpoints) > 0)
 	isLeaving := s.DeletedAt() != nil && s.IsShared() // A member may have joined while its pod was being stopped.
@@ -77,6 +78,7 @@ func (o *Observer) RefreshMembers(ctx context.Context) {
 			logWhile(v1alpha1.ConditionReady).Info("a member is unhealthy", "member", m.Label(), "why", complaint)
 		}
 	}
+	markFailingReads(s) // It counts the healthy members that are left.
 }
 
 // RefreshMembersAt reads the member list from these client URLs. If they give none, it keeps the

@@ -7,22 +7,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Memory has the time of the last event about an expiring certificate.
-type Memory struct{ expiryWarnedAt time.Time }
+// Memory has the time of the last event about an expiring certificate, and what was last read about each pod.
+type Memory struct {
+	expiryWarnedAt time.Time
+	reasons        [render.MaxOrdinals]reasons
+}
 
 // Observer reads the state of one Etcd.
 type Observer struct {
@@ -133,9 +135,7 @@ func (o *Observer) readPodCreationFailure(ctx context.Context) {
 // latestWarning returns the note of the newest warning about a StatefulSet after a time.
 func latestWarning(list []eventsv1.Event, set *appsv1.StatefulSet, since time.Time) (note string) {
 	for _, e := range list {
-		// Which field has the time depends on the recorder.
-		times := []time.Time{e.EventTime.Time, e.DeprecatedLastTimestamp.Time, ptr.Deref(e.Series, eventsv1.EventSeries{}).LastObservedTime.Time}
-		if at := slices.MaxFunc(times, time.Time.Compare); e.Type == corev1.EventTypeWarning && e.Regarding.UID == set.UID && at.After(since) {
+		if at := lastSeen(e); e.Type == corev1.EventTypeWarning && e.Regarding.UID == set.UID && at.After(since) {
 			note, since = e.Note, at
 		}
 	}

@@ -23,6 +23,8 @@ import (
 
 const (
 	diskTimeout = 5 * time.Second
+	// statusTimeout is short, because every later step of the reconcile waits for it.
+	statusTimeout = 2 * time.Second
 	// stagingTimeout is short, because etcd may be rejecting writes meanwhile.
 	stagingTimeout = 2 * time.Second
 	// An agent that needs longer than scanTimeout for a large WAL or database has the answer ready the next time.
@@ -38,6 +40,17 @@ func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport,
 	report, err := agent.AskDisk(ctx, c.agentClient(), c.agentAddress(ordinal))
 	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
 		return agent.DiskReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
+	}
+	return report, nil
+}
+
+// StatusReport asks the agent of an ordinal why its member is not serving. It is zero after an error.
+func (c *Client) StatusReport(ctx context.Context, ordinal int) (agent.StatusReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	report, err := agent.AskStatus(ctx, c.agentClient(), c.agentAddress(ordinal))
+	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
+		return agent.StatusReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
 	return report, nil
 }

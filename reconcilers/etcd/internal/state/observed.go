@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
@@ -39,6 +40,9 @@ type Observed struct {
 	PVCs []corev1.PersistentVolumeClaim
 	// PodCreationFailure is why the StatefulSet controller cannot create a missing pod.
 	PodCreationFailure string
+	// PodEvents and Agents have what events and agents say about pods with a problem, by the pod's name.
+	PodEvents map[string]PodEvents
+	Agents    map[string]agent.StatusReport
 	// TrustedCAs names the CAs in the TLS Secrets.
 	TrustedCAs string
 	// TokenKeyHash identifies the key that signs tokens. It is empty without spec.etcd.auth.

@@ -88,7 +88,7 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 		return string(out.Status.ScaleOperation.Type), diagnose.ScaleOperation(s)
 	case len(s.Pods) > 0 && !s.HasReadyPod():
 		// The controller reaches the members by their own names, before any client can.
-		return v1alpha1.ReasonNoReadyPod, fmt.Sprintf("No pod is ready, so Service %s has no endpoints.", s.Names.ClientService())
+		return v1alpha1.ReasonNoReadyPod, diagnose.Sentences("No pod is ready, so Service "+s.Names.ClientService()+" has no endpoints", diagnose.ProbeFailure(s))
 	}
 	return "", ""
 }

@@ -63,6 +63,8 @@ func (r *Reconciler) Update(context.Context) error {
 	r.setPaused()
 	r.setQuorate()
 	r.setReady()
+	r.setMemberDisrupted()
+	r.setVotersAtRisk()
 	r.setLastErrors()
 	r.setLastOperation()
 	r.setProgress()

@@ -1,0 +1,38 @@
+package v1alpha1
+
+// Condition types of Etcd that warn of a problem, even while the Etcd is Ready. They are present only while True.
+const (
+	// ConditionMemberDisrupted describes the last time that a member ran out of memory, or was evicted or
+	// preempted. It stays for one day, or until the spec has changed and no pod shows the disruption any more.
+	ConditionMemberDisrupted = "MemberDisrupted"
+	// ConditionVotersAtRisk means that Raft may count other voters than the member list shows.
+	ConditionVotersAtRisk = "VotersAtRisk"
+)
+
+// Reasons of the condition MemberDisrupted.
+const (
+	// ReasonOutOfMemory means that the kernel killed a container for lack of memory.
+	ReasonOutOfMemory = "OutOfMemory"
+	// ReasonEvicted means that a kubelet evicted a pod, because its node was short of a resource.
+	ReasonEvicted = "Evicted"
+	// ReasonPreempted means that a pod had to make room for one of higher priority.
+	ReasonPreempted = "Preempted"
+)
+
+// Reasons of the condition VotersAtRisk.
+const (
+	// ReasonWrongVoters means that a member's Raft snapshot has the wrong voters.
+	ReasonWrongVoters = "WrongVoters"
+	// ReasonCorrectionFailed means that an agent could not write the Raft snapshot that prevents wrong voters.
+	ReasonCorrectionFailed = "CorrectionFailed"
+	// ReasonVersionUnknown means that the agents write no such snapshot, because the spec names no etcd version.
+	ReasonVersionUnknown = "VersionUnknown"
+)
+
+// Reasons of the events that come with these conditions.
+const (
+	// EventMemberDisrupted warns that a member ran out of memory, or was evicted or preempted.
+	EventMemberDisrupted = "MemberDisrupted"
+	// EventVotersAtRisk warns that the condition VotersAtRisk has appeared, or has another reason.
+	EventVotersAtRisk = "VotersAtRisk"
+)

@@ -1,0 +1,152 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const (
+	// askAfter is how long a pod is unready before its agent is asked why. An ordinary start takes less.
+	askAfter = 10 * time.Second
+	// failingAfter is how long a member that follows the leader may serve no reads, as it does while it catches up.
+	failingAfter = 20 * time.Second
+)
+
+// NeedsAgentStatus reports whether the agent of a pod may know of a problem. A ready member can have the
+// wrong voters only if etcd has started without the agent's protection.
+func NeedsAgentStatus(s *state.Observed, pod *corev1.Pod) bool {
+	switch {
+	case pod.Status.PodIP == "" || !pod.DeletionTimestamp.IsZero() || isNodeNotReady(pod):
+		return false
+	case !conditions.IsPodReady(pod):
+		return s.Clock.Since(unreadySince(pod)) >= askAfter
+	}
+	return runsAffectedRelease(s) && (etcdStatus(pod).RestartCount > 0 || correctionFailure(pod) != "" || isReleaseUnknown(s))
+}
+
+// agentWait is what the agent waits for before it lets the member start.
+func agentWait(s *state.Observed, pod *corev1.Pod) Problem {
+	report := s.Agents[pod.Name]
+	if report.Waiting == "" || prepareStatus(pod).State.Running == nil {
+		return Problem{}
+	}
+	p := Problem{Text: "the agent is waiting: " + WithoutIDs(report.Waiting)}
+	if report.PeerUnreachable && s.JoiningSource() != nil {
+		p.Remedy = "The pods must be able to connect to the peer URL of every voter. Open that port to them, or give the member a URL that they can reach with etcdctl member update"
+	}
+	return p
+}
+
+// promotionWait is what the agent of a learner waits for, after a colon.
+func promotionWait(s *state.Observed, ordinal int) string {
+	return afterColon(WithoutIDs(s.Agents[s.Names.Pod(ordinal)].Waiting))
+}
+
+// ProbeFailure says why the first unready pod fails its readiness probe, or is empty.
+func ProbeFailure(s *state.Observed) string {
+	for _, pod := range s.Pods {
+		if why := s.Agents[pod.Name].Unready; why != "" && !conditions.IsPodReady(&pod) {
+			return "The readiness probe of " + pod.Name + " fails: " + CallFailure(why)
+		}
+	}
+	return ""
+}
+
+// FailsReads reports whether a voter responds, but has served no linearizable read for a while, although another one does.
+func FailsReads(s *state.Observed, ordinal int) bool {
+	pod := s.Pod(ordinal)
+	m, listed := s.Member(ordinal)
+	return listed && !m.Learner && s.View.Complaints[m.ID] == "" && !s.IsCorrupt(m) && pod != nil && !conditions.IsPodReady(pod) &&
+		s.Agents[pod.Name].Unready != "" && s.Clock.Since(unreadySince(pod)) >= failingAfter && IsEtcdRunning(s, pod) && s.HasReadyPod()
+}
+
+func describeFailingReads(s *state.Observed, ordinal int) string {
+	const symptom = "it follows the leader, but serves no reads"
+	report := s.Agents[s.Names.Pod(ordinal)]
+	if report.WrongVoters {
+		return symptom + ", because Raft has the wrong voters. " + votersRemedy(s, ordinal)
+	}
+	return symptom + " (" + CallFailure(report.Unready) + ")"
+}
+
+// Voters returns the reason and the message of the condition VotersAtRisk, or an empty reason. Its command
+// is for one member, because only one at a time may be restarted.
+func Voters(s *state.Observed) (reason, message string) {
+	var wrong []string
+	for i := range s.SetReplicas() {
+		if pod := s.Pod(i); pod != nil && s.Agents[pod.Name].WrongVoters {
+			wrong = append(wrong, pod.Name)
+		}
+	}
+	if len(wrong) > 0 {
+		first, _ := s.Names.Ordinal(wrong[0])
+		return v1alpha1.ReasonWrongVoters, Sentences("The Raft snapshot of "+strings.Join(wrong, " and of ")+" has the wrong voters, so the cluster may lose its quorum too early, "+
+			"or acknowledge a write that too few members have", votersRemedy(s, first))
+	}
+	for i := range s.SetReplicas() {
+		if pod := s.Pod(i); pod != nil && correctionFailure(pod) != "" {
+			return v1alpha1.ReasonCorrectionFailed, Sentences("The agent of "+pod.Name+" could not protect it from the wrong voters of etcd 3.6: "+correctionFailure(pod),
+				"Restart the pod, so that the agent tries again ("+restartCommand(s, i)+")")
+		}
+	}
+	if runsAffectedRelease(s) && isReleaseUnknown(s) {
+		return v1alpha1.ReasonVersionUnknown, Sentences("The members run etcd 3.6, and are not protected from its wrong voters", versionRemedy(s))
+	}
+	return "", ""
+}
+
+// votersRemedy advises a restart as long as the agent can correct the voters then.
+func votersRemedy(s *state.Observed, ordinal int) string {
+	failure := correctionFailure(s.Pod(ordinal))
+	replace := "replace the member while one with the right voters leads, because its successor copies the leader's (" + ReplaceCommand(s.Names, ordinal) + ")"
+	switch {
+	case !runsAffectedRelease(s):
+		return "Quorate corrects the voters only for etcd 3.6, so " + replace
+	case isReleaseUnknown(s):
+		return versionRemedy(s)
+	case failure != "":
+		return fmt.Sprintf("The agent could not correct them: %s. Restart the pod (%s). If that does not help, %s", failure, restartCommand(s, ordinal), replace)
+	}
+	return "Restart the pod, so that its agent corrects them (" + restartCommand(s, ordinal) + ")"
+}
+
+func versionRemedy(s *state.Observed) string {
+	releases := s.Running().Members
+	release := releases[slices.IndexFunc(releases, isAffected)]
+	return fmt.Sprintf("The agents need the version, and spec.etcd.image (%s) has no tag that names it. Set spec.etcd.version, which restarts the members (%s)",
+		s.Names.Settings().Image, patchCommand(s, fmt.Sprintf(`{"etcd":{"version":%q}}`, release)))
+}
+
+// correctionFailure is why the agent has let the member start without a Raft snapshot of its membership.
+func correctionFailure(pod *corev1.Pod) string {
+	if !IsPrepared(pod) {
+		return ""
+	}
+	return WithoutIDs(agent.ParseCorrectionFailure(prepareStatus(pod).State.Terminated.Message))
+}
+
+func isAffected(r guard.Release) bool { return r.Minor == 6 }
+
+func runsAffectedRelease(s *state.Observed) bool {
+	return slices.ContainsFunc(s.Running().Members, isAffected)
+}
+
+func isReleaseUnknown(s *state.Observed) bool {
+	spec := s.Names.Settings()
+	return spec.Image != "" && spec.Version == "" && !guard.ReleaseInImage(spec.Image).Known()
+}
+
+func restartCommand(s *state.Observed, ordinal int) string {
+	return shell.Command("kubectl", "delete", "-n", s.Etcd.Namespace, "pod/"+s.Names.Pod(ordinal))
+}

@@ -1,0 +1,204 @@
+package etcd
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	eventsv1 "k8s.io/api/events/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/testing/edits"
+)
+
+// withEvents answers every list of events with the same ones.
+type withEvents struct {
+	client.Reader
+	events []eventsv1.Event
+}
+
+func (w withEvents) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	if events, ok := list.(*eventsv1.EventList); ok {
+		events.Items = w.events
+		return nil
+	}
+	return w.Reader.List(ctx, list, options...)
+}
+
+// withReport gives all agents the same status report.
+type withReport struct {
+	http.RoundTripper
+	fields map[string]any
+}
+
+func (w withReport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Path != "/status" {
+		return w.RoundTripper.RoundTrip(request)
+	}
+	answer := map[string]any{"name": strings.Split(request.URL.Host, ".")[0]}
+	for key, value := range w.fields {
+		answer[key] = value
+	}
+	recorder := httptest.NewRecorder()
+	err := json.NewEncoder(recorder).Encode(answer)
+	return recorder.Result(), err
+}
+
+func (l *life) reportFromAgents(fields map[string]any) {
+	l.r.agents = withReport{l, fields}
+	for _, pod := range l.memberPods() {
+		pod.Status.PodIP = "192.0.2.1"
+	}
+}
+
+// crashLoop lets etcd in all pods exit again and again, before it has served.
+func (l *life) crashLoop(exit corev1.ContainerStateTerminated) {
+	exit.FinishedAt = metav1.NewTime(l.clock.Now())
+	for _, pod := range l.memberPods() {
+		pod.Status.Conditions = nil
+		pod.Spec.Containers[0].Resources.Limits = corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("512Mi")}
+		pod.Status.ContainerStatuses[0] = corev1.ContainerStatus{
+			Name: "etcd", RestartCount: 4, LastTerminationState: corev1.ContainerState{Terminated: &exit},
+			State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
+		}
+	}
+	l.failCalls(errSilent)
+}
+
+func (l *life) allMessages() string {
+	text := edits.Says(l.etcd().Status)
+	for _, c := range l.etcd().Status.Conditions {
+		text += "\n" + c.Type + " " + c.Reason + ": " + c.Message
+	}
+	return text
+}
+
+func TestStatusReadsTheReasons(t *testing.T) {
+	const warning = `{"level":"warn","msg":"ignored file in WAL directory","path":"0.tmp"}`
+	advice := []string{"recover", "restore", "replace the member"}
+	pending := func(l *life, reason, note string) {
+		pod := l.pod(1)
+		pod.Status = corev1.PodStatus{Phase: corev1.PodPending}
+		earlier := eventsv1.Event{Reason: reason, Note: "of an earlier pod", Regarding: corev1.ObjectReference{UID: "other"}, EventTime: metav1.NewMicroTime(l.clock.Now())}
+		l.r.Live = withEvents{l.apiStore, []eventsv1.Event{earlier, {
+			Reason: reason, Note: note, Regarding: corev1.ObjectReference{UID: pod.UID}, DeprecatedLastTimestamp: metav1.NewTime(l.clock.Now().Add(-time.Second)),
+		}}}
+	}
+	for _, c := range []struct {
+		name         string
+		harm         func(*life)
+		want, unwant []string
+	}{
+		{"out of memory", func(l *life) {
+			l.crashLoop(corev1.ContainerStateTerminated{ExitCode: 137, Reason: "OOMKilled", Message: `{"level":"error","msg":"an old WAL error"}` + "\n" + warning})
+		}, []string{"main-0, main-1, main-2: container etcd ran out of memory (OOMKilled). Raise spec.pod.resources.limits.memory, which is 512Mi " +
+			`(kubectl patch -n plant etcd/main --type=merge -p '{"spec":{"pod":{"resources":{"limits":{"memory":"1536Mi"}}}}}').`, "snapshot-count in spec.etcd.options, which is 10000.",
+		}, append(advice, "WAL")},
+		{"killed", func(l *life) {
+			l.crashLoop(corev1.ContainerStateTerminated{ExitCode: 137, Reason: "Error", Message: warning})
+		}, []string{"keeps crashing (exit code 137). The container was killed.", "which is 512Mi"}, append(advice, "WAL")},
+		{"an error that is not about the data", func(l *life) {
+			l.crashLoop(corev1.ContainerStateTerminated{ExitCode: 1, Message: `{"level":"fatal","msg":"discovery failed","error":"tls: private key does not match public key"}`})
+		}, []string{"discovery failed: tls: private key does not match public key. Check the logs of container etcd."}, advice},
+		{"no error in the log", func(l *life) {
+			l.crashLoop(corev1.ContainerStateTerminated{ExitCode: 1, Message: warning})
+		}, []string{"keeps crashing (exit code 1). Check the logs"}, []string{"WAL"}},
+		{"the end of a stack trace", func(l *life) {
+			l.crashLoop(corev1.ContainerStateTerminated{ExitCode: 2, Message: "main.main()\n\tgo.etcd.io/bbolt/db.go:1251 +0x1e5\n"})
+		}, []string{"keeps crashing (exit code 2). Check the logs", "If a majority of the members have lost their data"}, []string{"db.go"}},
+		{"evicted", func(l *life) {
+			l.pod(1).Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: "The node was low on resource: memory. "}
+		}, []string{"main-1 is unhealthy: pod was evicted by its kubelet: The node was low on resource: memory. Free that resource"}, advice},
+		{"preempted", func(l *life) {
+			pod := l.pod(1)
+			pod.DeletionTimestamp = new(metav1.NewTime(l.clock.Now()))
+			pod.Status.Conditions = []corev1.PodCondition{{
+				Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: corev1.PodReasonPreemptionByScheduler, Message: "to make room", LastTransitionTime: *pod.DeletionTimestamp,
+			}}
+		}, []string{"main-1 is unhealthy: pod was preempted: to make room.", "MemberDisrupted Preempted: main-1 at ", "which is not set, to a class with a priority above 0"}, advice},
+		{"not attached", func(l *life) { pending(l, "FailedAttachVolume", "Multi-Attach error") },
+			[]string{"main-1 is unhealthy: a volume cannot be attached: Multi-Attach error. Check the storage driver"}, advice},
+		{"no sandbox", func(l *life) { pending(l, "FailedCreatePodSandBox", "no IP addresses available") },
+			[]string{"the pod's sandbox cannot be created: no IP addresses available. Check the network plugin"}, advice},
+		{"the agent waits", func(l *life) {
+			l.pod(1).Status = corev1.PodStatus{InitContainerStatuses: []corev1.ContainerStatus{{Name: "prepare", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}}
+			l.reportFromAgents(map[string]any{"waiting": "another learner must be promoted first"})
+		}, []string{"main-1 is unhealthy: the agent is waiting: another learner must be promoted first."}, advice},
+		{"a failed correction of the voters", func(l *life) {
+			l.pod(1).Status.InitContainerStatuses[0].State.Terminated.Message = "WarnCorrectionFailed: the database and the log disagree\n"
+		}, []string{"VotersAtRisk CorrectionFailed: The agent of main-1 could not protect it", "the database and the log disagree", "(kubectl delete -n plant pod/main-1)"}, advice},
+		{"an image without a version", func(l *life) {
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused, s.Etcd.Image = true, "registry.example.com/etcd:stable" })
+		}, []string{"VotersAtRisk VersionUnknown", "(registry.example.com/etcd:stable)", `-p '{"spec":{"etcd":{"version":"3.6.16"}}}')`}, advice},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			l := healthyLifeWithTLS(t)
+			c.harm(l)
+			l.reconcileOnly(3)
+			text := l.allMessages()
+			for _, words := range c.want {
+				if !strings.Contains(text, words) {
+					t.Errorf("the status lacks %q:\n%s", words, text)
+				}
+			}
+			for _, words := range c.unwant {
+				if strings.Contains(text, words) {
+					t.Errorf("the status has %q:\n%s", words, text)
+				}
+			}
+			version := l.etcd().ResourceVersion
+			if l.reconcileOnly(12); l.etcd().ResourceVersion != version {
+				t.Errorf("the status was written again:\n%s", l.allMessages())
+			}
+		})
+	}
+}
+
+func TestASingleKillStaysInTheStatusForADay(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	killed := &l.pod(1).Status.ContainerStatuses[0].LastTerminationState
+	killed.Terminated = &corev1.ContainerStateTerminated{ExitCode: 137, Reason: "OOMKilled", FinishedAt: metav1.NewTime(l.clock.Now())}
+	l.reconcileOnly(3)
+	killed.Terminated = nil
+	l.clock.SetTime(l.clock.Now().Add(23 * time.Hour))
+	l.reconcileOnly(1)
+	l.wantReady()
+	if text := l.allMessages(); !strings.Contains(text, "MemberDisrupted OutOfMemory: main-1 at ") || l.events("MemberDisrupted: ") != 1 {
+		t.Errorf("want the condition and one event, got %d events and:\n%s", l.events("MemberDisrupted: "), text)
+	}
+	l.clock.SetTime(l.clock.Now().Add(time.Hour))
+	if l.reconcileOnly(1); strings.Contains(l.allMessages(), "MemberDisrupted") {
+		t.Error("the condition is still there after a day")
+	}
+}
+
+// Members that serve no reads still vote, so the quorum is not reported as lost because of them.
+func TestMembersThatServeNoReadsAreUnhealthy(t *testing.T) {
+	for _, c := range []struct {
+		unready []string
+		healthy int
+	}{{[]string{"main-1"}, 2}, {[]string{"main-1", "main-2"}, 2}, {[]string{"main-0", "main-1", "main-2"}, 3}} {
+		l := healthyLifeWithTLS(t)
+		l.setUnready(c.unready...)
+		l.reportFromAgents(map[string]any{"unready": "read through main: context deadline exceeded", "wrongVoters": true})
+		l.reconcileOnly(25)
+		status, healthy := l.etcd().Status, 0
+		for _, m := range status.Members {
+			if m.Healthy {
+				healthy++
+			}
+		}
+		if healthy != c.healthy || l.isReady() || !meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionQuorate) {
+			t.Errorf("with %v unready, %d members are healthy, want %d and a quorum:\n%s", c.unready, healthy, c.healthy, l.allMessages())
+		}
+	}
+}
