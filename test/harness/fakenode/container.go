@@ -123,11 +123,17 @@ func (c *container) once(ctx context.Context) (code int, ran bool) {
 	defer cancel()
 	var probes sync.WaitGroup
 	probes.Go(func() { c.probe(ending, program) })
+	isOutOfMemory := false
+	probes.Go(func() {
+		if isOutOfMemory = c.w.k.bell.until(ending, func() bool { return c.w.k.isOutOfMemory(c.w.pod, c.spec) }); isOutOfMemory {
+			_ = program.everyone(syscall.SIGKILL) // It may have ended by itself just now.
+		}
+	})
 	<-program.Ended()
 	cancel()
 	probes.Wait()
 	code = program.exitCode()
-	c.ended(program, code)
+	c.ended(code, isOutOfMemory)
 	return code, true
 }
 

@@ -16,6 +16,9 @@ type faults struct {
 	unschedulable func(*corev1.Pod) string
 	held          func(*corev1.Pod) bool
 	silent        map[string]bool
+	// outOfMemory is by namespace, and unmountable by pod.
+	outOfMemory map[string]func(*corev1.Pod, corev1.Container) bool
+	unmountable map[types.NamespacedName]string
 }
 
 func newFaults() faults {
@@ -23,6 +26,8 @@ func newFaults() faults {
 		unschedulable: func(*corev1.Pod) string { return "" },
 		held:          func(*corev1.Pod) bool { return false },
 		silent:        map[string]bool{},
+		outOfMemory:   map[string]func(*corev1.Pod, corev1.Container) bool{},
+		unmountable:   map[types.NamespacedName]string{},
 	}
 }
 
@@ -58,6 +63,45 @@ func (k *Kubelets) HoldPod(hold func(*corev1.Pod) bool) {
 		hold = newFaults().held
 	}
 	k.fault(func(f *faults) { f.held = hold })
+}
+
+// ExhaustMemory kills each running container of a namespace for which exceeds returns true, and reports it
+// as OOMKilled. Nil ends it. exceeds may be called at any time, from other goroutines.
+func (k *Kubelets) ExhaustMemory(namespace string, exceeds func(*corev1.Pod, corev1.Container) bool) {
+	k.fault(func(f *faults) { f.outOfMemory[namespace] = exceeds })
+}
+
+func (k *Kubelets) isOutOfMemory(pod *corev1.Pod, c corev1.Container) bool {
+	k.mu.Lock()
+	exceeds := k.faults.outOfMemory[pod.Namespace]
+	k.mu.Unlock()
+	return exceeds != nil && exceeds(pod, c)
+}
+
+// FailMount keeps the pods of a name from starting, with an event FailedMount that says why. An empty text ends it.
+func (k *Kubelets) FailMount(namespace, pod, why string) {
+	k.fault(func(f *faults) { f.unmountable[types.NamespacedName{Namespace: namespace, Name: pod}] = why })
+}
+
+func (k *Kubelets) mountFault(pod *corev1.Pod) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if why := k.faults.unmountable[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}]; why != "" {
+		return errors.New(why)
+	}
+	return nil
+}
+
+// Warn records an event about a pod, as a kubelet does.
+func (k *Kubelets) Warn(ctx context.Context, pod *corev1.Pod, reason, message string) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	_, err := k.client.CoreV1().Events(pod.Namespace).Create(ctx, &corev1.Event{
+		ObjectMeta:     metav1.ObjectMeta{GenerateName: pod.Name + "-"},
+		InvolvedObject: corev1.ObjectReference{APIVersion: "v1", Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
+		Type:           corev1.EventTypeWarning, Reason: reason, Message: message, FirstTimestamp: now(), LastTimestamp: now(), Count: 1,
+	}, metav1.CreateOptions{})
+	return err
 }
 
 // Silence cuts a node off: it starts and ends nothing, reports nothing, and its Lease

@@ -19,12 +19,14 @@ func (c *container) set(change func()) {
 	c.w.k.bell.ring()
 }
 
-func (c *container) ended(program *child, code int) {
+func (c *container) ended(code int, isOutOfMemory bool) {
 	message := c.farewell(code)
 	c.set(func() {
 		began := c.state.Running.StartedAt
 		reason := "Completed"
-		if code != 0 {
+		if isOutOfMemory {
+			reason = "OOMKilled"
+		} else if code != 0 {
 			reason = "Error"
 		}
 		c.state = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{

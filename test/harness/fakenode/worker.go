@@ -1,6 +1,7 @@
 package fakenode
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -120,9 +121,12 @@ func (w *worker) mayStart(ctx context.Context) bool {
 	if w.k.silent(w.pod.Spec.NodeName) || w.k.waitsToStart(w.latest()) {
 		return false
 	}
-	err := w.locate()
+	err := cmp.Or(w.k.mountFault(w.pod), w.locate())
 	if err == nil {
 		err = w.mount(ctx)
+	}
+	if err != nil && err.Error() != w.failure { // Only this goroutine writes the field.
+		_ = w.k.Warn(ctx, w.pod, "FailedMount", "MountVolume.SetUp failed: "+err.Error()) // A kubelet may lose an event too.
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
