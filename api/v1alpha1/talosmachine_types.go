@@ -33,6 +33,17 @@ type TalosMachine struct {
 	Status TalosMachineStatus `json:"status,omitzero"`
 }
 
+// The condition of a TalosMachine whose etcd member has the wrong voters, and its reasons.
+const (
+	// ConditionWrongVoters is True if the member's newest Raft snapshot counts other voters than it lists, and
+	// Unknown if that snapshot cannot be read. Otherwise it is absent.
+	ConditionWrongVoters = "WrongVoters"
+	// ReasonWrongVoters is also a reason of a TalosCluster's Ready condition.
+	ReasonWrongVoters = "WrongVoters"
+	// ReasonVotersUnchecked is the reason while the condition is Unknown.
+	ReasonVotersUnchecked = "VotersUnchecked"
+)
+
 // MachineRole is a machine's role in its cluster.
 // +kubebuilder:validation:Enum=controlplane;worker
 type MachineRole string
@@ -83,8 +94,9 @@ type TalosMachineStatus struct {
 	// conditions describe the state of the machine. Ready: its Talos API
 	// responds, its Node is Ready and, on a control plane node, its etcd member
 	// is healthy. Removal: the progress of a deletion. RebootRequired: the
-	// machine needs a manual reboot. Reconciling and Stalled are present only
-	// while True.
+	// machine needs a manual reboot. WrongVoters: etcd on the machine counts other
+	// voters than its member list has; Unknown if that cannot be checked.
+	// Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -95,6 +107,11 @@ type TalosMachineStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=300
 	Address string `json:"address,omitempty"`
+	// etcdAddress is the IP address that a control plane node's etcd advertises.
+	// Quorate connects to it if address does not accept connections on port 2379.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	EtcdAddress string `json:"etcdAddress,omitempty"`
 	// clusterEndpoint is the IP address to which a control plane node resolves
 	// its cluster endpoint. It is unset if there are several, or if the node
 	// does not respond.

@@ -158,7 +158,11 @@ func (t *turn) offForGood() string {
 	return fmt.Sprintf(" To exclude a node that is permanently powered off, add %s to the command.", strings.Join(mute, " "))
 }
 
-func (n Node) wipeCommand() string {
-	labels := append([]string{"EPHEMERAL"}, n.Volumes...)
-	return shell.Command("talosctl", "-n", n.Host(), "reset", "--graceful=false", "--reboot", "--system-labels-to-wipe", strings.Join(labels, ","))
+func (n Node) wipeCommand() string { return WipeCommand(n.Host(), n.Volumes...) }
+
+// WipeCommand wipes EPHEMERAL and the volumes of the node at a host. After its reboot, Talos replaces the etcd
+// member that has the node's name.
+func WipeCommand(host string, volumes ...string) string {
+	labels := append([]string{"EPHEMERAL"}, volumes...)
+	return shell.Command("talosctl", "-n", host, "reset", "--graceful=false", "--reboot", "--system-labels-to-wipe", strings.Join(labels, ","))
 }

@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -91,9 +90,4 @@ func (a *Access) restorer(b *talos.Bundle, m *v1alpha1.TalosMachine, role talos.
 		return nil, fmt.Errorf("connect to TalosMachine %s: %w", m.Name, err)
 	}
 	return node, nil
-}
-
-// MemberOptions lead to the machine's own member of etcd, and to no other one.
-func MemberOptions(b *talos.Bundle, m *v1alpha1.TalosMachine) etcd.Options {
-	return etcd.Options{Endpoints: []string{EtcdURL(m)}, TLS: b.EtcdTLS()}
 }

@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/siderolabs/talos/pkg/machinery/constants"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 )
@@ -17,7 +15,7 @@ import (
 // is called.
 func Describe(m *v1alpha1.TalosMachine) guard.Machine {
 	out := guard.Machine{Name: m.Name}
-	for _, address := range []string{m.Status.Address, m.Spec.Endpoint} {
+	for _, address := range []string{m.Status.Address, m.Spec.Endpoint, m.Status.EtcdAddress} {
 		if host := hostOf(address); host != "" && !slices.Contains(out.Hosts, host) {
 			out.Hosts = append(out.Hosts, host)
 		}
@@ -57,11 +55,6 @@ func APIAddress(m *v1alpha1.TalosMachine) string {
 		return net.JoinHostPort(Address(m), port)
 	}
 	return Address(m)
-}
-
-// EtcdURL is where the machine's member of etcd serves clients.
-func EtcdURL(m *v1alpha1.TalosMachine) string {
-	return "https://" + net.JoinHostPort(Address(m), strconv.Itoa(constants.EtcdClientPort))
 }
 
 func hostOf(endpoint string) string {

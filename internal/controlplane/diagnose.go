@@ -21,7 +21,7 @@ func DiagnoseView(err error) string {
 		// The manager's own limits stopped the call, and the error says which one did.
 	case errors.Is(err, etcd.ErrUnreached):
 		return "etcd is unreachable on the control plane nodes. " +
-			"Check that the nodes are running, that port 2379 is reachable, and that the secrets bundle belongs to this cluster."
+			"Check that the nodes are running, that their ingress firewall opens port 2379 to the manager, and that the secrets bundle belongs to this cluster."
 	case errors.Is(err, context.DeadlineExceeded), isStatus:
 		return "etcd did not return its member list, most likely because it has lost quorum. " +
 			"Check that most of the control plane nodes are running and can reach each other."

@@ -15,7 +15,7 @@ import (
 func TestDiagnoseView(t *testing.T) {
 	const (
 		unreachable = "etcd is unreachable on the control plane nodes. " +
-			"Check that the nodes are running, that port 2379 is reachable, and that the secrets bundle belongs to this cluster."
+			"Check that the nodes are running, that their ingress firewall opens port 2379 to the manager, and that the secrets bundle belongs to this cluster."
 		noQuorum = "etcd did not return its member list, most likely because it has lost quorum. " +
 			"Check that most of the control plane nodes are running and can reach each other."
 	)

@@ -38,7 +38,7 @@ func dialEtcd(ctx context.Context, o etcd.Options) (viewer, error) {
 // control planes. An empty clusterID accepts any cluster. It fails with
 // ErrOtherCluster, with ErrNoControlPlane, and without a quorum.
 func (a *Access) View(ctx context.Context, b *talos.Bundle, machines []v1alpha1.TalosMachine, clusterID v1alpha1.HexID) (*etcd.View, error) {
-	o := etcd.Options{TLS: b.EtcdTLS()}
+	o := MemberOptions(b, Among(machines)...)
 	if clusterID != "" {
 		id, err := strconv.ParseUint(string(clusterID), 16, 64)
 		if err != nil {

@@ -44,6 +44,9 @@ type Options struct {
 	CallTimeout time.Duration
 	// Hosts are addresses that are known without DNS, such as those of pods, by host name.
 	Hosts map[string][]netip.Addr
+	// Aliases has, for some hosts of URLs, another host to connect to first. The server's certificate must still
+	// name the URL's host.
+	Aliases map[string]string
 	// ClusterVersion has a view say etcd's own cluster version, which takes the leader a
 	// connection more.
 	ClusterVersion bool
@@ -87,7 +90,7 @@ func open(ctx context.Context, o Options, lost func()) (*Client, error) {
 	if o.CallTimeout == 0 {
 		o.CallTimeout = DefaultCallTimeout
 	}
-	dialer, meter := &dial.Dialer{Known: o.Hosts, Lost: lost}, &meter{}
+	dialer, meter := &dial.Dialer{Known: o.Hosts, Aliases: o.Aliases, Lost: lost}, &meter{}
 	client, err := clientv3.New(clientv3.Config{
 		Context: ctx, Endpoints: o.Endpoints, TLS: o.TLS, MaxUnaryRetries: 2, Logger: zap.NewNop(), MaxCallRecvMsgSize: maxAnswer,
 		DialOptions: append(slices.Concat(dial.Bounds(window), o.Login.DialOptions()), grpc.WithContextDialer(meter.wrap(dialer.Dial)), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer))),

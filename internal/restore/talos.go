@@ -5,11 +5,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -43,6 +44,8 @@ type Talos struct {
 
 	mu    sync.Mutex
 	nodes map[string]*talos.Restorer
+	// advertised has etcd's address by the address of the Talos API.
+	advertised sync.Map
 }
 
 var (
@@ -100,17 +103,19 @@ func (t *Talos) Quorum(ctx context.Context, address string) (stored.Quorum, erro
 	if err != nil {
 		return stored.Quorum{}, err
 	}
-	return stored.QuorumBy(ctx, r, t.member(address))
+	return stored.QuorumBy(ctx, r, t.member(ctx, address))
 }
 
 // Watchable implements Members.
 func (t *Talos) Watchable(n Node) recorder.Source {
-	return recorder.MemberAt(n.Machine, t.member(n.Address))
+	return recorder.Source{Name: n.Machine, Connect: func(ctx context.Context) (recorder.Member, error) {
+		return recorder.MemberAt(n.Machine, t.member(ctx, n.Address)).Connect(ctx)
+	}}
 }
 
 // SetFrozen implements Members.
 func (t *Talos) SetFrozen(ctx context.Context, address string, frozen bool) error {
-	c, err := etcd.New(ctx, t.member(address))
+	c, err := etcd.New(ctx, t.member(ctx, address))
 	if err != nil {
 		return err
 	}
@@ -135,7 +140,7 @@ func (t *Talos) Close() error {
 
 // Probe asks the member on a node.
 func (t *Talos) Probe(ctx context.Context, address string) (Probe, error) {
-	answer, err := etcd.Probe(ctx, t.member(address))
+	answer, err := etcd.Probe(ctx, t.member(ctx, address))
 	if err != nil {
 		return Probe{}, err
 	}
@@ -148,13 +153,27 @@ func (t *Talos) Probe(ctx context.Context, address string) (Probe, error) {
 
 // RemoveUnstarted has the member on a node remove a learner that has not started.
 func (t *Talos) RemoveUnstarted(ctx context.Context, address string, member uint64) error {
-	return etcd.RemoveUnstarted(ctx, t.member(address), member)
+	return etcd.RemoveUnstarted(ctx, t.member(ctx, address), member)
 }
 
-// member leads to the member of the node at an address, and to no other one.
-func (t *Talos) member(address string) etcd.Options {
-	url := "https://" + net.JoinHostPort(Node{Address: address}.Host(), "2379")
-	return etcd.Options{Endpoints: []string{url}, TLS: t.Bundle.EtcdTLS()}
+// locateTimeout leaves time for etcd, which may respond although the Talos API does not.
+const locateTimeout = 2 * time.Second
+
+// member leads to the member of the node at an address, and to no other one. It asks the node for etcd's address
+// each time, because a reboot can change that address, and otherwise uses the last answer.
+func (t *Talos) member(ctx context.Context, address string) etcd.Options {
+	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
+	defer cancel()
+	if r, err := t.restorer(address); err == nil {
+		if advertised, err := r.EtcdAddress(ctx); err == nil {
+			t.advertised.Store(address, advertised)
+		}
+	}
+	route := controlplane.Route{API: Node{Address: address}.Host()}
+	if last, ok := t.advertised.Load(address); ok {
+		route.Advertised, _ = last.(string)
+	}
+	return controlplane.OptionsAt(t.Bundle, route)
 }
 
 // node is the machine API in the words of this package.

@@ -22,6 +22,7 @@ var removalMethods = map[string]bool{
 	cosi.State_Get_FullMethodName:                               true,
 	machine.MachineService_Version_FullMethodName:               true,
 	machine.MachineService_Read_FullMethodName:                  true,
+	machine.MachineService_List_FullMethodName:                  true,
 	machine.MachineService_ServiceList_FullMethodName:           true,
 	machine.MachineService_EtcdMemberList_FullMethodName:        true,
 	machine.MachineService_EtcdStatus_FullMethodName:            true,

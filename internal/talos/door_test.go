@@ -89,12 +89,12 @@ func TestDoorHasNoDestructiveMethod(t *testing.T) {
 			t.Errorf("removal can reach %s", method)
 		}
 	}
-	want := []string{"Address", "BootID", "Close", "ConfigStaged", "EndpointAddresses", "EndpointPort", "EtcdStatus", "ForfeitLeadership", "Hostname", "Identity", "JoinsAt", "Leave", "MemberID", "Members", "NodeName", "RemoveMember", "VerifyCluster", "Version"}
+	want := []string{"Address", "BootID", "Close", "ConfigStaged", "EndpointAddresses", "EndpointPort", "EtcdAddress", "EtcdStatus", "ForfeitLeadership", "Hostname", "Identity", "JoinsAt", "Leave", "MemberID", "Members", "NodeName", "RemoveMember", "VerifyCluster", "Version", "Voters"}
 	if got := methodsOf[*Node](); !slices.Equal(got, want) {
 		t.Errorf("a Node has the methods %v, want %v", got, want)
 	}
-	if len(removalMethods) != 9 {
-		t.Errorf("the door has %d methods, want 9", len(removalMethods))
+	if len(removalMethods) != 10 {
+		t.Errorf("the door has %d methods, want 10", len(removalMethods))
 	}
 }
 
@@ -103,7 +103,7 @@ func TestDoorHasNoDestructiveMethod(t *testing.T) {
 //
 // covers: C-23
 func TestDoorOfARestore(t *testing.T) {
-	want := []string{"Address", "Alarms", "BootID", "Bootstrap", "Close", "ConfigStaged", "EndpointAddresses", "EndpointPort", "EtcdService", "EtcdStatus", "ForfeitLeadership", "HasEtcdData", "Hostname", "JoinsAt", "Leave", "MemberID",
+	want := []string{"Address", "Alarms", "BootID", "Bootstrap", "Close", "ConfigStaged", "EndpointAddresses", "EndpointPort", "EtcdAddress", "EtcdService", "EtcdStatus", "ForfeitLeadership", "HasEncryptionKey", "HasEtcdData", "Hostname", "JoinsAt", "Leave", "MemberID",
 		"Members", "NodeName", "Recover", "Reset", "RestartKubelet", "Snapshot", "VerifyCluster", "Version", "Volumes"}
 	if got := methodsOf[*Restorer](); !slices.Equal(got, want) {
 		t.Errorf("a Restorer has the methods %v, want %v", got, want)

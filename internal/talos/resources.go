@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
+	"slices"
 
 	cosi "github.com/cosi-project/runtime/api/v1alpha1"
 	"github.com/cosi-project/runtime/pkg/resource"
@@ -47,6 +49,24 @@ func (c *client) MemberID(ctx context.Context) (uint64, error) {
 		return 0, c.explain(doing, ErrFailed, err)
 	}
 	return id, nil
+}
+
+// EtcdAddress returns an IP address that the node's etcd advertises, and that its certificate names. It prefers
+// the address of this client. The node knows it without a running etcd.
+func (c *client) EtcdAddress(ctx context.Context) (string, error) {
+	const doing = "read etcd's address"
+	spec, err := get(ctx, c, doing, etcd.NewSpec(etcd.NamespaceName, etcd.SpecID))
+	if err != nil {
+		return "", err
+	}
+	addresses := spec.TypedSpec().AdvertisedAddresses
+	if own, err := netip.ParseAddrPort(c.address); err == nil && slices.Contains(addresses, own.Addr()) {
+		return own.Addr().String(), nil
+	}
+	if len(addresses) == 0 || !addresses[0].IsValid() {
+		return "", c.explain(doing, ErrFailed, errEmpty)
+	}
+	return addresses[0].WithZone("").String(), nil
 }
 
 // VerifyCluster fails with ErrOtherCluster if the node names another Talos cluster

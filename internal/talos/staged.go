@@ -2,6 +2,7 @@ package talos
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 
@@ -32,6 +33,20 @@ func (c *client) ConfigStaged(ctx context.Context) (bool, error) {
 		return err == nil && version.Value() > 0 && version.Value()%2 == 0, nil
 	}
 	return !bytes.Equal(stored.GetSpec().GetProtoSpec(), running.GetSpec().GetProtoSpec()), nil
+}
+
+// HasEncryptionKey reports whether the node's running configuration contains the key with which the bundle says
+// that Secrets are encrypted. It searches the text, because Talos 1.14 has the keys in a free-form document.
+func (r *Restorer) HasEncryptionKey(ctx context.Context) (bool, error) {
+	running, err := r.configuration(ctx, config.ActiveID)
+	if err != nil {
+		return false, err
+	}
+	var key string
+	if s := r.bundle.secrets.Secrets; s != nil {
+		key = cmp.Or(s.SecretboxEncryptionSecret, s.AESCBCEncryptionSecret)
+	}
+	return bytes.Contains(running.GetSpec().GetProtoSpec(), []byte(key)), nil
 }
 
 func (c *client) configuration(ctx context.Context, id resource.ID) (*cosi.Resource, error) {

@@ -98,6 +98,8 @@ func (d *defragmenter) whyNot(ctx context.Context) (string, error) {
 	switch {
 	case d.cycle.view == nil || slices.ContainsFunc(d.cycle.view.Members, func(m guard.Member) bool { return !m.Healthy || m.Learner }):
 		return "Waiting until every etcd member is a healthy voter.", nil
+	case len(d.cycle.withWrongVoters()) > 0: // The leadership could move to such a member.
+		return "Waiting until no etcd member has the wrong voters.", nil
 	case d.cycle.view.Frozen:
 		return "Waiting until etcd accepts the writes that a restore has stopped.", nil
 	case len(d.cycle.audit.Unknown) > 0:

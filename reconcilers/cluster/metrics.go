@@ -20,6 +20,7 @@ type Metrics struct {
 	quorate *prometheus.GaugeVec
 	alarms  *prometheus.GaugeVec
 	size    *prometheus.GaugeVec
+	wrong   *prometheus.GaugeVec
 }
 
 // NewMetrics registers them.
@@ -35,6 +36,7 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		quorate: gauge("quorate_taloscluster_quorate", "1 if etcd has a quorum, 0 if it has none or does not respond. It is absent if Quorate cannot ask, for example without a secrets bundle."),
 		alarms:  gauge("quorate_taloscluster_alarms", "Number of active etcd alarms (NOSPACE and CORRUPT)."),
 		size:    gauge("quorate_taloscluster_database_bytes", "Size of the largest database file of any etcd member, in bytes."),
+		wrong:   gauge("quorate_taloscluster_wrong_voters_members", "Number of etcd members whose Raft snapshot counts other voters than it lists."),
 	}
 	for _, collector := range m.all() {
 		if err := registry.Register(collector); err != nil {
@@ -45,11 +47,11 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 }
 
 func (m *Metrics) all() []*prometheus.GaugeVec {
-	return []*prometheus.GaugeVec{m.members, m.margin, m.unknown, m.quorate, m.alarms, m.size}
+	return []*prometheus.GaugeVec{m.members, m.margin, m.unknown, m.quorate, m.alarms, m.size, m.wrong}
 }
 
-// observe takes what the live list says. Without one, all figures but that of the quorum stay.
-func (m *Metrics) observe(c *v1alpha1.TalosCluster, view *etcd.View, unknown int) {
+// observe takes what the live list says. Without one, all figures but those of the quorum and the wrong voters stay.
+func (m *Metrics) observe(c *v1alpha1.TalosCluster, view *etcd.View, unknown, wrongVoters int) {
 	if m == nil {
 		return
 	}
@@ -61,6 +63,7 @@ func (m *Metrics) observe(c *v1alpha1.TalosCluster, view *etcd.View, unknown int
 	default:
 		m.quorate.DeleteLabelValues(c.Namespace, c.Name)
 	}
+	m.wrong.WithLabelValues(c.Namespace, c.Name).Set(float64(wrongVoters))
 	if view == nil {
 		return
 	}

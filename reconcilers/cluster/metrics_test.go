@@ -49,7 +49,7 @@ func TestMetrics(t *testing.T) {
 	want := []string{
 		"alarms{default,quay} 0", "database_bytes{default,quay} 0",
 		"members{default,learner,quay} 1", "members{default,unstarted,quay} 1", "members{default,voter,quay} 2",
-		"quorate{default,quay} 1", "quorum_margin{default,quay} 0", "unknown_members{default,quay} 1",
+		"quorate{default,quay} 1", "quorum_margin{default,quay} 0", "unknown_members{default,quay} 1", "wrong_voters_members{default,quay} 0",
 	}
 	// Prometheus sorts labels by their names: namespace, role, taloscluster.
 	if got := figures(t, registry); !slices.Equal(got, want) {

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/talos"
@@ -27,6 +29,8 @@ type facts struct {
 	invalidSchedule error
 	// restoring tells of a restore that is on its way, or may be.
 	restoring string
+	// wrongVoters are the control planes whose condition WrongVoters is True.
+	wrongVoters []string
 	// without are the approved control planes that stay and have no member.
 	without []string
 	unknown []stranger
@@ -51,13 +55,14 @@ type trouble struct{ reason, text string }
 // verdict is the reason and the message of Ready, and whether it is True. The reason is
 // the first of what is wrong; the message has all of it.
 func verdict(f facts) (ready bool, reason, message string) {
-	var all []trouble
+	all := wrongVoters(f) // It can be the cause of the others, and changes their remedy.
 	if f.err != nil {
 		all = append(all, unseen(f.err, f.restoring)...)
 	} else {
 		all = append(all, quorumless(f)...)
 		all = append(all, alarms(f)...)
 		all = append(all, unhealthy(f)...)
+		all = append(all, learners(f)...)
 		all = append(all, strangers(f)...)
 	}
 	all = append(all, doubled(f)...)
@@ -76,15 +81,15 @@ func verdict(f facts) (ready bool, reason, message string) {
 }
 
 // unseen is why there is no member list. That nobody is approved is said by the count.
-func unseen(err error, restoring string) []trouble {
+func unseen(err error, restore string) []trouble {
 	text := conditions.OneLine(err)
 	switch {
 	case errors.Is(err, controlplane.ErrNoControlPlane):
 		return nil
 	case errors.Is(err, talos.ErrBundle):
 		return []trouble{{v1alpha1.ReasonBundleUnusable, "Cannot connect to the control plane nodes: " + text + "."}}
-	case errors.Is(err, controlplane.ErrOtherCluster) && restoring != "":
-		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, which is expected during a restore. Do not change the endpoints or the secrets bundle. " + restoring}}
+	case errors.Is(err, controlplane.ErrOtherCluster) && restore != "":
+		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, which is expected during a restore. Do not change the endpoints or the secrets bundle. " + restore}}
 	case errors.Is(err, controlplane.ErrOtherCluster):
 		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: " + text + ". Correct spec.endpoint of the TalosMachines, or the secrets bundle."}}
 	}
@@ -118,6 +123,42 @@ func unhealthy(f facts) []trouble {
 	}
 	slices.Sort(ill)
 	return []trouble{{v1alpha1.ReasonMemberUnhealthy, strings.Join(ill, "; ") + "."}}
+}
+
+func wrongVoters(f facts) []trouble {
+	if len(f.wrongVoters) == 0 {
+		return nil
+	}
+	return []trouble{{v1alpha1.ReasonWrongVoters, fmt.Sprintf("etcd has the wrong voters on %s, and may lose acknowledged writes. "+
+		"Do not reboot a control plane node. The TalosMachine's condition WrongVoters has the remedy.", strings.Join(f.wrongVoters, ", "))}}
+}
+
+// learners gives the remedy for a learner that stays. Talos has no command to promote one, and etcd admits only one.
+func learners(f facts) (out []trouble) {
+	voter := slices.IndexFunc(f.members, func(m guard.Member) bool { return m.Healthy && !m.Learner })
+	for _, m := range f.members {
+		switch {
+		case !m.Learner || voter < 0:
+		case m.Started:
+			out = append(out, trouble{v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("No other node can join while %s is a learner. "+
+				"Talos stops trying to promote a learner after 10 minutes or a reboot. In that case, wipe its EPHEMERAL volume with `%s`, and it joins again.",
+				m.Label(), restoring.WipeCommand(peerHost(m)))})
+		default:
+			out = append(out, trouble{v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("No other node can join while %s is a learner. "+
+				"If it does not start within a few minutes, remove it with `%s`.", m.Label(), restoring.RemoveCommand(peerHost(f.members[voter]), m.ID))})
+		}
+	}
+	return out
+}
+
+// peerHost returns an address of the member's node, which talosctl reaches through any of its endpoints.
+func peerHost(m guard.Member) string {
+	for _, peer := range m.PeerURLs {
+		if u, err := url.Parse(peer); err == nil {
+			return u.Hostname()
+		}
+	}
+	return m.Name
 }
 
 func strangers(f facts) (out []trouble) {

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -34,7 +35,7 @@ func (c *clusterCycle) status(ctx context.Context) error {
 	}
 	c.quorate()
 	c.ready()
-	c.metrics.observe(c.cluster, c.view, len(c.unknown))
+	c.metrics.observe(c.cluster, c.view, len(c.unknown), len(c.withWrongVoters()))
 	return c.writeStatus(ctx)
 }
 
@@ -125,7 +126,7 @@ func (c *clusterCycle) facts() facts {
 	stay := removal.Staying(c.machines)
 	twins := controlplane.Twins(stay)
 	f := facts{err: c.viewErr, restoring: c.waiting, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}
-	f.alarms, f.invalidSchedule = c.cluster.Status.Alarms, c.invalidSchedule
+	f.alarms, f.invalidSchedule, f.wrongVoters = c.cluster.Status.Alarms, c.invalidSchedule, c.withWrongVoters()
 	if c.view != nil {
 		f.complaints = c.view.Complaints
 		f.onlyFrozen = c.view.Frozen && len(alarmed(c.view, etcdserverpb.AlarmType_CORRUPT)) == 0
@@ -139,6 +140,16 @@ func (c *clusterCycle) facts() facts {
 		f.unknown = append(f.unknown, stranger{m, len(c.rejoinedAmong([]guard.Member{m})) > 0, c.hindered[m.ID]})
 	}
 	return f
+}
+
+// withWrongVoters names the approved control planes whose condition WrongVoters is True.
+func (c *clusterCycle) withWrongVoters() (names []string) {
+	for _, m := range controlplane.Among(c.machines) {
+		if meta.IsStatusConditionTrue(m.Status.Conditions, v1alpha1.ConditionWrongVoters) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // locked records who holds the cluster's lock, for people alone.

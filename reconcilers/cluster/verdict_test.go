@@ -75,7 +75,15 @@ func TestVerdict(t *testing.T) {
 		{"no quorum in the list", facts{members: []guard.Member{three[0], but(three[1], ill), but(three[2], ill)}, complaints: map[uint64]string{2: "connection refused"}, approved: 3, count: 3},
 			"NoQuorum", "The etcd cluster has no quorum: 1 of 3 voters healthy, quorum 2. cp-2 is unhealthy: connection refused; cp-3 is unhealthy: it is not responding."},
 		{"one is ill, one has not started, one learns", facts{members: append(voters(3), but(voter(4), unstarted), but(voter(5), learner), but(voter(6), ill)), approved: 5, count: 5},
-			"MemberUnhealthy", "cp-5 is still a learner; cp-6 is unhealthy: it is not responding; https://192.0.2.4:2380 has not started."},
+			"MemberUnhealthy", "cp-5 is still a learner; cp-6 is unhealthy: it is not responding; https://192.0.2.4:2380 has not started. No other node can join while cp-5 is a learner. " +
+				"Talos stops trying to promote a learner after 10 minutes or a reboot. In that case, wipe its EPHEMERAL volume with " +
+				"`talosctl -n 192.0.2.5 reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL`, and it joins again."},
+		{"a learner has not started", facts{members: append(voters(3), but(but(voter(4), learner), unstarted)), approved: 3, count: 3},
+			"MemberUnhealthy", "https://192.0.2.4:2380 has not started. No other node can join while https://192.0.2.4:2380 is a learner. " +
+				"If it does not start within a few minutes, remove it with `talosctl -n 192.0.2.1 etcd remove-member 0000000000000004`."},
+		{"wrong voters, and no list", facts{err: errList, wrongVoters: []string{"cp-1"}, approved: 3, count: 3},
+			"WrongVoters", "etcd has the wrong voters on cp-1, and may lose acknowledged writes. Do not reboot a control plane node. The TalosMachine's condition WrongVoters has the remedy. " +
+				"Cannot list the etcd members: list the members of etcd at [https://192.0.2.1:2379]: context deadline exceeded."},
 		{"one has no member", facts{members: three[:2], without: []string{"cp-3"}, approved: 3, count: 3},
 			"MemberUnhealthy", "TalosMachine cp-3 has no etcd member."},
 		{"a stranger", facts{members: voters(4), unknown: []stranger{{Member: voter(4)}}, approved: 3, count: 3},

@@ -85,8 +85,9 @@ func (i *inspector) inspectAt(ctx context.Context, at *v1alpha1.TalosMachine) (r
 		}
 		i.state.machine.Status.Address = controlplane.Address(at)
 		nodeProblem = i.recordNode(ctx, self)
-		i.recordReboot(ctx, at)
+		i.inspectAsAdmin(ctx, at)
 		if i.state.isControlPlane() {
+			i.recordEtcdAddress(ctx, node)
 			i.recordEndpoint(ctx, node)
 			memberProblem = i.recordMember(ctx, node)
 		}
@@ -117,6 +118,22 @@ func (i *inspector) recordEndpoint(ctx context.Context, node Node) {
 	if resolver, ok := node.(endpointResolver); ok {
 		if addresses, err := resolver.EndpointAddresses(ctx); err == nil && len(addresses) == 1 {
 			i.state.machine.Status.ClusterEndpoint = addresses[0]
+		}
+	}
+}
+
+// etcdLocator is another optional part of Node.
+type etcdLocator interface {
+	EtcdAddress(context.Context) (string, error)
+}
+
+var _ etcdLocator = (*talos.Node)(nil)
+
+// recordEtcdAddress keeps the last address if the machine reports none, as early in a boot.
+func (i *inspector) recordEtcdAddress(ctx context.Context, node Node) {
+	if locator, ok := node.(etcdLocator); ok {
+		if address, err := locator.EtcdAddress(ctx); err == nil {
+			i.state.machine.Status.EtcdAddress = address
 		}
 	}
 }
@@ -194,15 +211,23 @@ func (i *inspector) writeStatus(ctx context.Context) error {
 const stagedMessage = "The stored machine configuration differs from the running one, because a configuration was applied in staged or try mode. " +
 	"Reboot the machine, or apply the intended configuration. Quorate does not reboot the machine."
 
-// recordReboot sets the condition RebootRequired. If the machine does not respond, the condition stays.
-func (i *inspector) recordReboot(ctx context.Context, at *v1alpha1.TalosMachine) {
-	var staged bool
-	node, err := i.dial(i.state.bundle, at, talos.Admin) // Configurations contain secrets.
-	if err == nil {
-		defer func() { _ = node.Close() }()
-		staged, err = node.ConfigStaged(ctx)
+// inspectAsAdmin reads the machine's configuration and files, which Talos shows to no other role.
+func (i *inspector) inspectAsAdmin(ctx context.Context, at *v1alpha1.TalosMachine) {
+	node, err := i.dial(i.state.bundle, at, talos.Admin)
+	if err != nil {
+		i.out.log.V(1).Info("failed to connect as an administrator", "why", err.Error())
+		return
 	}
-	switch {
+	defer func() { _ = node.Close() }()
+	i.recordReboot(ctx, node)
+	if i.state.isControlPlane() {
+		i.recordVoters(ctx, node)
+	}
+}
+
+// recordReboot sets the condition RebootRequired. If the machine does not respond, the condition stays.
+func (i *inspector) recordReboot(ctx context.Context, node Node) {
+	switch staged, err := node.ConfigStaged(ctx); {
 	case err != nil:
 		i.out.log.V(1).Info("failed to check whether the machine requires a reboot", "why", err.Error())
 	case staged:

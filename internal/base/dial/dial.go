@@ -30,6 +30,9 @@ type Dialer struct {
 	// pod that has none.
 	Known map[string][]netip.Addr
 
+	// Aliases has, for some hosts, another host that may lead to the same server. The alias is tried first.
+	Aliases map[string]string
+
 	// Lost is called where an address or DNS was silent, or the address is closed; it may be
 	// nil. Trying again would lead no further.
 	Lost func()
@@ -45,11 +48,13 @@ func (d *Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	addresses, err := d.find(ctx, host)
-	var connection net.Conn
-	if err == nil {
-		connection, err = connect(ctx, addresses, port)
+	if alias, ok := d.Aliases[host]; ok {
+		if connection, err := d.open(ctx, alias, port); err == nil {
+			d.note(host, nil)
+			return connection, nil
+		}
 	}
+	connection, err := d.open(ctx, host, port)
 	if _, own := d.Known[host]; !own {
 		err = Fault(err)
 	}
@@ -58,6 +63,14 @@ func (d *Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 		d.Lost()
 	}
 	return connection, err
+}
+
+func (d *Dialer) open(ctx context.Context, host, port string) (net.Conn, error) {
+	addresses, err := d.find(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	return connect(ctx, addresses, port)
 }
 
 func (d *Dialer) note(host string, err error) {

@@ -123,11 +123,7 @@ func (a *secretAccess) KeysThen(ctx context.Context, prefix string) iter.Seq2[st
 }
 
 func (a *secretAccess) KeysNow(ctx context.Context, prefix string) iter.Seq2[etcd.Key, error] {
-	options := etcd.Options{TLS: a.bundle.EtcdTLS()}
-	for _, m := range controlplane.Among(a.machines) {
-		options.Endpoints = append(options.Endpoints, controlplane.EtcdURL(m))
-	}
-	client, err := etcd.New(ctx, options)
+	client, err := etcd.New(ctx, controlplane.MemberOptions(a.bundle, controlplane.Among(a.machines)...))
 	if err != nil {
 		return func(yield func(etcd.Key, error) bool) { yield(etcd.Key{}, err) }
 	}

@@ -2,6 +2,7 @@ package faketalos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -18,7 +19,9 @@ import (
 // loadConfig publishes the configuration of a node that boots from STATE. Such a node has no persistent
 // configuration resource until one is applied. The simulated node does not act on the content.
 func (b *boot) loadConfig(ctx context.Context) error {
-	return b.setConfig(ctx, config.ActiveID, fmt.Appendf(nil, "version: v1alpha1\nmachine:\n  type: %s\n", b.node.machineType().MachineType()))
+	const format = "version: v1alpha1\nmachine:\n  type: %s\ncluster:\n  secretboxEncryptionSecret: %q\n  aescbcEncryptionSecret: %q\n"
+	keys := b.node.cluster.authority.bundle.Secrets
+	return b.setConfig(ctx, config.ActiveID, fmt.Appendf(nil, format, b.node.machineType().MachineType(), keys.SecretboxEncryptionSecret, keys.AESCBCEncryptionSecret))
 }
 
 func (b *boot) setConfig(ctx context.Context, id resource.ID, data []byte) error {
@@ -77,4 +80,15 @@ func (b *boot) rollBackLater(ctx context.Context, in *machine.ApplyConfiguration
 	}
 	b.rollback.Store(time.AfterFunc(after, func() { b.node.complain(b.setConfig(context.WithoutCancel(ctx), config.ActiveID, before)) }))
 	return nil
+}
+
+// DropEncryptionKeys applies a configuration without the bundle's encryption keys, as a rotation does. The API
+// server keeps its keys, and the next boot has the earlier configuration.
+func (n *Node) DropEncryptionKeys(ctx context.Context) error {
+	b, err := n.current()
+	if err != nil {
+		return err
+	}
+	data := fmt.Appendf(nil, "version: v1alpha1\nmachine:\n  type: %s\n", n.machineType().MachineType())
+	return errors.Join(b.setConfig(ctx, config.PersistentID, data), b.setConfig(ctx, config.ActiveID, data))
 }

@@ -37,6 +37,9 @@ func readOnly(resources state.State) state.CoreState {
 // describe creates the resources that a boot has from its start.
 func (b *boot) describe(ctx context.Context) error {
 	resources := []resource.Resource{b.node.hostname(), b.node.nodename(), b.node.info(), b.node.system(), b.node.nodeIP(), b.node.machineType()}
+	if !b.node.worker {
+		resources = append(resources, b.node.etcdSpec())
+	}
 	for _, v := range b.node.disk.volumes() {
 		resources = append(resources, v)
 	}
@@ -55,6 +58,13 @@ func (n *Node) hostname() *network.HostnameStatus {
 	r := network.NewHostnameStatus(network.NamespaceName, network.HostnameID)
 	r.TypedSpec().Hostname = n.Name
 	r.TypedSpec().Domainname = n.cluster.options.Domain
+	return r
+}
+
+func (n *Node) etcdSpec() *etcd.Spec {
+	r := etcd.NewSpec(etcd.NamespaceName, etcd.SpecID)
+	r.TypedSpec().Name = n.Name
+	r.TypedSpec().AdvertisedAddresses = addressesOf([]*Node{n})
 	return r
 }
 

@@ -23,7 +23,7 @@
 // kube-controller-manager and no scheduler runs: nobody makes ServiceAccounts, binds
 // pods or marks a node NotReady.
 //
-// Modelled calls: Version, Hostname, Read (the boot ID alone), List (/var and
+// Modelled calls: Version, Hostname, Read (also the boot ID) and List (/var and
 // /system/state alone), ServiceList, ServiceStop (refused), ServiceRestart (the kubelet
 // alone), Events, Bootstrap, EtcdRecover, EtcdMemberList, EtcdLeaveCluster,
 // EtcdRemoveMemberByID, EtcdForfeitLeadership, EtcdStatus, EtcdAlarmList,

@@ -101,6 +101,9 @@ func (e *etcdService) flags(s start) []string {
 		// A power failure kills the process here, and what it wrote survives that without a sync.
 		"--unsafe-no-fsync",
 	}
+	if count := n.snapshotCount.Load(); count > 0 {
+		flags = append(flags, fmt.Sprint("--snapshot-count=", count))
+	}
 	if s.initial != "" {
 		flags = append(flags, "--initial-cluster="+s.initial, "--initial-cluster-state="+s.state)
 	}

@@ -3,7 +3,10 @@ package faketalos
 import (
 	"context"
 	"fmt"
+	"os"
+	"path"
 	"runtime"
+	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -33,13 +36,29 @@ func (a *api) Hostname(context.Context, *emptypb.Empty) (*machine.HostnameRespon
 	return &machine.HostnameResponse{Messages: []*machine.Hostname{{Hostname: a.boot.node.Name}}}, nil
 }
 
-// Read has the boot ID and no other file.
+// Read has the boot ID, and the files that List shows.
 func (a *api) Read(in *machine.ReadRequest, stream grpc.ServerStreamingServer[common.Data]) error {
-	if in.Path != bootIDPath {
+	if in.Path == bootIDPath {
+		return stream.Send(&common.Data{Bytes: []byte(a.boot.id + "\n")})
+	}
+	host, ok := a.hostPath(path.Clean("/" + in.Path))
+	if !ok {
 		return status.Errorf(codes.NotFound, "stat %s: no such file or directory", in.Path)
 	}
-	return stream.Send(&common.Data{Bytes: []byte(a.boot.id + "\n")})
+	content, err := os.ReadFile(host)
+	if err != nil {
+		return err
+	}
+	for chunk := range slices.Chunk(content, readChunk) {
+		if err := stream.Send(&common.Data{Bytes: chunk}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
+
+// readChunk is how many bytes of a file one message has.
+const readChunk = 1024
 
 // ServiceList tells all services in the order of their start.
 func (a *api) ServiceList(context.Context, *emptypb.Empty) (*machine.ServiceListResponse, error) {

@@ -19,14 +19,7 @@ import (
 // RecursionDepth. A path that is missing is an Unknown error.
 func (a *api) List(in *machine.ListRequest, stream grpc.ServerStreamingServer[machine.FileInfo]) error {
 	root := path.Clean("/" + in.Root)
-	host, ok := a.boot.node.disk.hostPath(root)
-	if missing, _ := a.boot.ready.lacks(partVar); missing != "" && !strings.HasPrefix(root, constants.StateMountPoint) {
-		ok = false // nothing is mounted there yet, whatever is on the disk
-	}
-	if ok {
-		_, err := os.Lstat(host)
-		ok = !errors.Is(err, fs.ErrNotExist)
-	}
+	host, ok := a.hostPath(root)
 	if !ok {
 		return fmt.Errorf("lstat %s: no such file or directory", root)
 	}
@@ -46,6 +39,19 @@ func (a *api) List(in *machine.ListRequest, stream grpc.ServerStreamingServer[ma
 		}
 		return nil
 	})
+}
+
+// hostPath returns where a path of the node is on this machine, and whether the path exists.
+func (a *api) hostPath(at string) (string, bool) {
+	host, ok := a.boot.node.disk.hostPath(at)
+	if missing, _ := a.boot.ready.lacks(partVar); missing != "" && !strings.HasPrefix(at, constants.StateMountPoint) {
+		ok = false // nothing is mounted there yet, whatever is on the disk
+	}
+	if ok {
+		_, err := os.Lstat(host)
+		ok = !errors.Is(err, fs.ErrNotExist)
+	}
+	return host, ok
 }
 
 // tooDeep tells whether what is inside a folder is not asked for.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/test/harness/cluster"
 )
@@ -24,7 +25,7 @@ const (
 type Node struct {
 	// Name is the short hostname, which is also the name of its etcd member.
 	Name string
-	// IP is in 127.0.0.0/8; the node listens there alone.
+	// IP is in 127.0.0.0/8; the node listens there alone, unless Options.ManagementNetwork is set.
 	IP string
 
 	cluster *Cluster
@@ -40,6 +41,8 @@ type Node struct {
 	record   record
 	identity identity // what it presents in the place of its own certificate
 	clock    clock
+
+	snapshotCount atomic.Int64 // 0 is etcd's default
 
 	work    sync.WaitGroup // what goes on behind an answer: resets, reboots
 	life    context.Context
@@ -75,7 +78,21 @@ func (c *Cluster) newNode(i int, name string, worker bool) (*Node, error) {
 }
 
 // Endpoint is the machine API's address, host:port.
-func (n *Node) Endpoint() string { return net.JoinHostPort(n.IP, apiPort) }
+func (n *Node) Endpoint() string { return net.JoinHostPort(n.apiIP(), apiPort) }
+
+// firstManagementHost is above the addresses of all nodes and Services.
+const firstManagementHost = 150
+
+func (n *Node) apiIP() string {
+	if !n.cluster.options.ManagementNetwork {
+		return n.IP
+	}
+	ip, _, _ := net.SplitHostPort(n.cluster.network.Address(firstManagementHost+n.number, apiPort)) // The address has a port.
+	return ip
+}
+
+// SetSnapshotCount sets etcd's snapshot-count from its next start on, as cluster.etcd.extraArgs does.
+func (n *Node) SetSnapshotCount(count int64) { n.snapshotCount.Store(count) }
 
 // PeerURL is what etcd knows the node's member by.
 func (n *Node) PeerURL() string { return "https://" + n.etcdAddress(etcdPeerPort) }

@@ -54,6 +54,10 @@ type Options struct {
 	// VolumeCRI, VolumeKubelet, VolumeLog. The others are folders of EPHEMERAL.
 	Volumes []string
 
+	// ManagementNetwork gives each machine API an address of its own, at which etcd does not listen and
+	// which etcd's certificate does not name.
+	ManagementNetwork bool
+
 	// Domain, if set, is the domain of each node's name, and the Kubernetes node
 	// is then called by its full name; etcd's member name stays the short one.
 	Domain string

@@ -48,7 +48,7 @@ func (n *Node) PresentAnother(c *Cluster) (restore func(), err error) {
 }
 
 func (n *Node) present(by *authority, end time.Time) (restore func(), err error) {
-	pair, err := issue(by.bundle.Certs.OS, n.Name, n.IP, x509.NotBefore(end.Add(-2*certificateLife)), x509.NotAfter(end))
+	pair, err := issue(by.bundle.Certs.OS, n.Name, n.apiIP(), x509.NotBefore(end.Add(-2*certificateLife)), x509.NotAfter(end))
 	if err != nil {
 		return nil, err
 	}

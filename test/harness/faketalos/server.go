@@ -27,7 +27,7 @@ const goodbye = time.Second
 
 // serveAPI is the service apid. The port is open from the first moment of a boot.
 func (b *boot) serveAPI(listener net.Listener) (runner, error) {
-	config, err := b.node.cluster.authority.apiTLS(b.node.Name, b.node.IP, b.node.validity()...)
+	config, err := b.node.cluster.authority.apiTLS(b.node.Name, b.node.apiIP(), b.node.validity()...)
 	if err != nil {
 		_ = listener.Close()
 		return nil, err

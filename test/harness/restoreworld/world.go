@@ -29,11 +29,12 @@ type Options struct {
 	ManagerFlags []string
 	// Binary is the manager's program. Empty builds it from this tree.
 	Binary string
-	// Endpoint, Volumes, WithoutKubePrism and Timing are those of package faketalos.
-	Endpoint         string
-	Volumes          []string
-	WithoutKubePrism bool
-	Timing           sim.Timing
+	// These fields are those of package faketalos.
+	ManagementNetwork bool
+	Endpoint          string
+	Volumes           []string
+	WithoutKubePrism  bool
+	Timing            sim.Timing
 	// Progress hears what is being done and how long it took, a line each. Nil means
 	// standard error.
 	Progress io.Writer
@@ -129,6 +130,7 @@ func (w *World) boot(ctx context.Context) (err error) {
 	w.Talos, err = sim.Start(ctx, sim.Options{
 		ControlPlanes: w.options.ControlPlanes, Workers: w.options.Workers, Kubernetes: true, Programs: w.programs,
 		Endpoint: w.options.Endpoint, Volumes: w.options.Volumes, WithoutKubePrism: w.options.WithoutKubePrism, Timing: w.options.Timing, Progress: w.options.Progress,
+		ManagementNetwork: w.options.ManagementNetwork,
 	})
 	if err != nil {
 		return err

@@ -120,6 +120,18 @@ func (c contract) controlPlane(t *testing.T) {
 	if got, err := r.JoinsAt(ctx); err != nil || !slices.Equal(got, c.ControlPlanes[:1]) {
 		t.Errorf("JoinsAt: %q, %v; want only the cluster endpoint", got, err)
 	}
+	if got, err := r.EtcdAddress(ctx); err != nil || got != c.ControlPlanes[1] {
+		t.Errorf("EtcdAddress: %q, %v", got, err)
+	}
+	if has, err := c.as(t, talos.Admin, c.ControlPlanes[1]).HasEncryptionKey(ctx); err != nil || !has {
+		t.Errorf("HasEncryptionKey: %t, %v", has, err)
+	}
+	node, err := talos.NewNode(c.bundle, talos.Options{Address: c.ControlPlanes[1], Role: talos.Admin})
+	must(t, err)
+	t.Cleanup(func() { _ = node.Close() })
+	if voters, err := node.Voters(ctx); err != nil || voters.AreWrong() {
+		t.Errorf("Voters: %+v, %v", voters, err)
+	}
 	if got, err := r.EndpointPort(ctx); err != nil || got != constants.DefaultControlPlanePort {
 		t.Errorf("EndpointPort: %d, %v", got, err)
 	}

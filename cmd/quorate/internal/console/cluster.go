@@ -185,6 +185,8 @@ func machineState(m *v1alpha1.TalosMachine) state {
 		return state{off, "Unknown"}
 	case ready.Reason == v1alpha1.ReasonMachineUnreachable:
 		return state{bad, "Unreachable"}
+	case meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionWrongVoters):
+		return state{bad, "Wrong voters"}
 	case meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionRebootRequired):
 		return state{warn, "Reboot required"}
 	case ready.Status != metav1.ConditionTrue:

@@ -123,6 +123,7 @@ func summarize(o client.Object, conditions []metav1.Condition, members []v1alpha
 var attentionConditions = map[string]string{
 	v1alpha1.ConditionStalled:           "is stalled",
 	v1alpha1.ConditionRebootRequired:    "needs a reboot",
+	v1alpha1.ConditionWrongVoters:       "has the wrong etcd voters",
 	v1alpha1.ConditionSnapshotsUnproved: "has untrusted snapshots",
 	v1alpha1.ConditionSnapshotsVanished: "has lost snapshots",
 	v1alpha1.ConditionScratchSpaceLow:   "is outgrowing the manager's disk",
