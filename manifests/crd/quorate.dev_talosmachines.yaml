@@ -166,8 +166,9 @@ spec:
                   conditions describe the state of the machine. Ready: its Talos API
                   responds, its Node is Ready and, on a control plane node, its etcd member
                   is healthy. Removal: the progress of a deletion. RebootRequired: the
-                  machine needs a manual reboot. Reconciling and Stalled are present only
-                  while True.
+                  machine needs a manual reboot. WrongVoters: etcd on the machine counts other
+                  voters than its member list has; Unknown if that cannot be checked.
+                  Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -227,6 +228,12 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              etcdAddress:
+                description: |-
+                  etcdAddress is the IP address that a control plane node's etcd advertises.
+                  Quorate connects to it if address does not accept connections on port 2379.
+                maxLength: 64
+                type: string
               etcdMember:
                 description: |-
                   etcdMember is the machine's etcd member, recorded while it was healthy. It
