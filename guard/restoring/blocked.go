@@ -182,7 +182,7 @@ func (p Prospect) authorities() (out []Block) {
 	}
 	return append(out, blockIf(p.KeyNow != "" && p.KeyThen != "" && p.KeyNow != p.KeyThen, BlockedKey,
 		"The snapshot cannot be decrypted: it is encrypted with key %s, but the key of the cluster's secrets bundle is %s. "+
-			"Choose a snapshot taken after the secrets bundle changed.", p.KeyThen, p.KeyNow)...)
+			"Use the secrets bundle from the time of the snapshot, or choose a snapshot taken after the bundle changed.", p.KeyThen, p.KeyNow)...)
 }
 
 // program refuses what this version could not go on with after the rewind.

@@ -47,7 +47,7 @@ func TestBlocked(t *testing.T) {
 		{"authorities not known now", func(p *Prospect) { p.Now, p.KeyNow = Authorities{}, "" }, ""},
 		{"authorities not recorded then", func(p *Prospect) { p.Then, p.KeyThen = Authorities{}, "" }, ""},
 		{"key changed", func(p *Prospect) { p.KeyThen = "sha256:a0" },
-			"KeyChanged: The snapshot cannot be decrypted: it is encrypted with key sha256:a0, but the key of the cluster's secrets bundle is sha256:a1. Choose a snapshot taken after the secrets bundle changed."},
+			"KeyChanged: The snapshot cannot be decrypted: it is encrypted with key sha256:a0, but the key of the cluster's secrets bundle is sha256:a1. Use the secrets bundle from the time of the snapshot, or choose a snapshot taken after the bundle changed."},
 		{"a newer Quorate", func(p *Prospect) { p.TakenBy = "v1.10.0" },
 			"SnapshotOfANewerQuorate: The snapshot was taken by Quorate v1.10.0 and may contain objects that this version (v1.4.0) does not understand. Upgrade Quorate first."},
 		{"a build of a working tree", func(p *Prospect) { p.Quorate = "12737e7-dirty" }, ""},

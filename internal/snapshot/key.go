@@ -57,14 +57,18 @@ func (k *Key) FingerprintFor(snapshots string) string {
 	return k.Fingerprint()
 }
 
+// missingSecretRemedy is for a bundle that Talos 1.14 has extracted from a cluster with KMS or another provider.
+const missingSecretRemedy = ", and the backups' key is derived from it; if backups exist, put the earlier value back; " +
+	"otherwise set it to the output of openssl rand -base64 32, and keep a copy of that bundle outside the cluster"
+
 func (b *bundle) key(encryptionSecret string) (*Key, error) {
 	var secret []byte
-	for _, field := range []struct{ name, value string }{
-		{"cluster.id", b.Cluster.ID}, {"cluster.secret", b.Cluster.Secret},
-		{"secrets.secretboxencryptionsecret", encryptionSecret},
+	for _, field := range []struct{ name, value, remedy string }{
+		{"cluster.id", b.Cluster.ID, ""}, {"cluster.secret", b.Cluster.Secret, ""},
+		{"secrets.secretboxencryptionsecret", encryptionSecret, missingSecretRemedy},
 	} {
 		if field.value == "" {
-			return nil, fmt.Errorf("%w: %s is missing", ErrBundle, field.name)
+			return nil, fmt.Errorf("%w: %s is missing%s", ErrBundle, field.name, field.remedy)
 		}
 		// With its length before it, no field can be moved into the next one.
 		secret = binary.BigEndian.AppendUint32(secret, uint32(len(field.value)))

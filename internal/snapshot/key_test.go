@@ -56,7 +56,7 @@ func TestBadBundles(t *testing.T) {
 		{"a text", "c2VjcmV0", "the bundle is not in the format of talosctl gen secrets"},
 		{"no cluster ID", strings.Replace(bundleText, "id: aWQ=,", "", 1), "cluster.id is missing"},
 		{"no secret", strings.Replace(bundleText, ", secret: c2VjcmV0", "", 1), "cluster.secret is missing"},
-		{"no secret of secretbox", strings.Replace(bundleText, "secretbox", "other", 1), "secrets.secretboxencryptionsecret is missing"},
+		{"no secret of secretbox", strings.Replace(bundleText, "secretbox", "other", 1), "secrets.secretboxencryptionsecret is missing" + missingSecretRemedy},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := DeriveKey([]byte(tt.data))

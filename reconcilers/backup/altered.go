@@ -76,7 +76,7 @@ func unprovedText(all []Unproved, kind string) string {
 	for _, u := range slices.Backward(all) {
 		names = append(names, u.Name)
 	}
-	last, otherwise := all[len(all)-1], "restore a snapshot that you trust by name with --allow-unsigned"
+	last, otherwise := all[len(all)-1], "put the earlier secrets bundle back if you have replaced it, or restore a snapshot that you trust by name with --allow-unsigned"
 	if kind == etcdKind {
 		otherwise = "add the age identity that they were taken with to the Secret, below the current identity"
 	}

@@ -89,7 +89,7 @@ func TestOldSnapshotPassedOffAsANewOne(t *testing.T) {
 	w.reconcile()
 	w.lists(noon)
 	const text = "The store contains untrusted snapshots " + forged + ", which Quorate does not list, count or delete (" + forged + ": the snapshot's origin cannot be verified: its signature is invalid). " +
-		"Check who has write access to the store and delete them, or restore a snapshot that you trust by name with --allow-unsigned."
+		"Check who has write access to the store and delete them, or put the earlier secrets bundle back if you have replaced it, or restore a snapshot that you trust by name with --allow-unsigned."
 	w.is(v1alpha1.ConditionSnapshotsUnproved, metav1.ConditionTrue, v1alpha1.ReasonChangedInStore, text)
 	if got := w.took(); !slices.Equal(got, []string{"Warning SnapshotsUnproved: " + text}) {
 		t.Errorf("told %q", got)

@@ -30,7 +30,16 @@ type Node struct {
 
 	machine *v1alpha1.TalosMachine
 	api     restore.Describer
+	// lacksKey is set if the node's configuration does not have the bundle's encryption key.
+	lacksKey bool
 }
+
+// keyHolder is an optional part of restore.Describer, which cannot grow because other programs implement it.
+type keyHolder interface {
+	HasEncryptionKey(context.Context) (bool, error)
+}
+
+var _ keyHolder = (*talos.Restorer)(nil)
 
 // nodesOf returns the nodes as their TalosMachines describe them. Only the marker needs the workers.
 func nodesOf(r Request) (nodes []Node) {
@@ -122,12 +131,32 @@ func (n *Node) query(ctx context.Context, s Sources, offline bool) {
 	if n.Err == nil {
 		n.Err = restore.Describe(ctx, n.api, &n.Node)
 	}
+	if holder, ok := n.api.(keyHolder); ok && n.Err == nil {
+		has, err := holder.HasEncryptionKey(ctx) // Only an administrator may read the configuration.
+		n.lacksKey = err == nil && !has
+	}
 	if <-probed; n.EtcdErr == nil {
 		n.MemberID, n.PeerURLs = n.Etcd.MemberID, n.Etcd.PeerURLs()
 	}
 	if offline {
 		n.Machine = cmp.Or(n.NodeName, n.Address)
 	}
+}
+
+// keyDoubts warns after a rotation of the key that encrypts Secrets. It blocks nothing, because a snapshot from after
+// the rotation is fine, and its metadata does not say which keys it needs.
+func (f *Facts) keyDoubts() []string {
+	var names []string
+	for _, n := range f.Nodes {
+		if n.lacksKey {
+			names = append(names, n.Machine)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("The machine configuration of %s does not contain the secrets bundle's encryption key, so the API servers may be unable to decrypt "+
+		"the restored Secrets. Before you continue, make sure that the configuration has every key or KMS provider that was in use when the snapshot was taken.", strings.Join(names, ", "))}
 }
 
 // uncertainErrors may be due to the network or the clock of the user's computer, or may pass by themselves.

@@ -70,7 +70,7 @@ func (f *Facts) Resolved() *v1alpha1.ResolvedTarget {
 
 // Doubts returns what a user should know, although it does not block the restore.
 func (f *Facts) Doubts() []string {
-	doubts := restoring.Doubts(f.Prospect())
+	doubts := append(restoring.Doubts(f.Prospect()), f.keyDoubts()...)
 	if f.Point != nil {
 		doubts = append(doubts, f.Point.Warnings()...)
 	}
