@@ -166,3 +166,10 @@ func WipeCommand(host string, volumes ...string) string {
 	labels := append([]string{"EPHEMERAL"}, volumes...)
 	return shell.Command("talosctl", "-n", host, "reset", "--graceful=false", "--reboot", "--system-labels-to-wipe", strings.Join(labels, ","))
 }
+
+// WipeAdvice tells how to wipe a node whose volumes are unknown. Wiping only EPHEMERAL would reboot a node that has an
+// ETCD partition with its old data, and Talos fails a reset that names a partition which the node does not have.
+func WipeAdvice(host string) string {
+	return fmt.Sprintf("If `%s` lists ETCD as a partition, run `%s`. Otherwise, run `%s`.",
+		shell.Command("talosctl", "-n", host, "get", "volumestatus"), WipeCommand(host, "ETCD"), WipeCommand(host))
+}

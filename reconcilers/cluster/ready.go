@@ -31,6 +31,10 @@ type facts struct {
 	restoring string
 	// wrongVoters are the control planes whose condition WrongVoters is True.
 	wrongVoters []string
+	// uncheckedVoters are those whose condition WrongVoters is Unknown.
+	uncheckedVoters []string
+	// hosts has the addresses of the reachable control planes, by the member ID that each has reported.
+	hosts map[uint64]string
 	// without are the approved control planes that stay and have no member.
 	without []string
 	unknown []stranger
@@ -71,13 +75,13 @@ func verdict(f facts) (ready bool, reason, message string) {
 		all = append(all, trouble{v1alpha1.ReasonScheduleUnusable, f.invalidSchedule.Error() + "."})
 	}
 	if len(all) == 0 {
-		return true, v1alpha1.ReasonAsAsked, fmt.Sprintf("Approved control plane nodes: %d. All etcd members are healthy voters.", f.approved)
+		return true, v1alpha1.ReasonAsAsked, fmt.Sprintf("Approved control plane nodes: %d. All etcd members are healthy voters.", f.approved) + uncheckedVoters(f)
 	}
 	var texts []string
 	for _, t := range all {
 		texts = append(texts, t.text)
 	}
-	return false, all[0].reason, strings.Join(texts, " ")
+	return false, all[0].reason, strings.Join(texts, " ") + uncheckedVoters(f)
 }
 
 // unseen is why there is no member list. That nobody is approved is said by the count.
@@ -133,22 +137,39 @@ func wrongVoters(f facts) []trouble {
 		"Do not reboot a control plane node. The TalosMachine's condition WrongVoters has the remedy.", strings.Join(f.wrongVoters, ", "))}}
 }
 
+// uncheckedVoters does not decide Ready, because a snapshot that cannot be read shows no fault.
+func uncheckedVoters(f facts) string {
+	if len(f.uncheckedVoters) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Could not check etcd's voters on %s. The TalosMachine's condition WrongVoters has the cause.", strings.Join(f.uncheckedVoters, ", "))
+}
+
 // learners gives the remedy for a learner that stays. Talos has no command to promote one, and etcd admits only one.
 func learners(f facts) (out []trouble) {
 	voter := slices.IndexFunc(f.members, func(m guard.Member) bool { return m.Healthy && !m.Learner })
 	for _, m := range f.members {
-		switch {
-		case !m.Learner || voter < 0:
-		case m.Started:
-			out = append(out, trouble{v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("No other node can join while %s is a learner. "+
-				"Talos stops trying to promote a learner after 10 minutes or a reboot. In that case, wipe its EPHEMERAL volume with `%s`, and it joins again.",
-				m.Label(), restoring.WipeCommand(peerHost(m)))})
-		default:
-			out = append(out, trouble{v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("No other node can join while %s is a learner. "+
-				"If it does not start within a few minutes, remove it with `%s`.", m.Label(), restoring.RemoveCommand(peerHost(f.members[voter]), m.ID))})
+		if m.Learner && voter >= 0 {
+			remedy := learnerRemedy(m, f.hosts[m.ID], peerHost(f.members[voter]))
+			out = append(out, trouble{v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("No other node can join while %s is a learner. %s", m.Label(), remedy)})
 		}
 	}
 	return out
+}
+
+// learnerRemedy names a host to wipe only if the learner responds and its machine is known, because another node may
+// have taken over the address of a dead one. Removing a learner by its ID is always safe.
+func learnerRemedy(m guard.Member, host, voterHost string) string {
+	const givesUp = "Talos stops trying to promote a learner after 10 minutes or a reboot. In that case, "
+	remove := restoring.RemoveCommand(voterHost, m.ID)
+	switch {
+	case !m.Started:
+		return fmt.Sprintf("If it does not start within a few minutes, remove it with `%s`.", remove)
+	case m.Healthy && host != "":
+		return givesUp + "wipe its node, so that it joins again. " + restoring.WipeAdvice(host)
+	}
+	return givesUp + fmt.Sprintf("remove it with `%s`. If its node still exists, then wipe that node's EPHEMERAL volume, "+
+		"and its ETCD partition if it has one, so that it joins again.", remove)
 }
 
 // peerHost returns an address of the member's node, which talosctl reaches through any of its endpoints.

@@ -127,6 +127,7 @@ func (c *clusterCycle) facts() facts {
 	twins := controlplane.Twins(stay)
 	f := facts{err: c.viewErr, restoring: c.waiting, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}
 	f.alarms, f.invalidSchedule, f.wrongVoters = c.cluster.Status.Alarms, c.invalidSchedule, c.withWrongVoters()
+	f.uncheckedVoters, f.hosts = whereWrongVotersIs(metav1.ConditionUnknown, c.machines), reachableHosts(stay)
 	if c.view != nil {
 		f.complaints = c.view.Complaints
 		f.onlyFrozen = c.view.Frozen && len(alarmed(c.view, etcdserverpb.AlarmType_CORRUPT)) == 0
@@ -143,13 +144,32 @@ func (c *clusterCycle) facts() facts {
 }
 
 // withWrongVoters names the approved control planes whose condition WrongVoters is True.
-func (c *clusterCycle) withWrongVoters() (names []string) {
-	for _, m := range controlplane.Among(c.machines) {
-		if meta.IsStatusConditionTrue(m.Status.Conditions, v1alpha1.ConditionWrongVoters) {
+func (c *clusterCycle) withWrongVoters() []string {
+	return whereWrongVotersIs(metav1.ConditionTrue, c.machines)
+}
+
+func whereWrongVotersIs(status metav1.ConditionStatus, machines []v1alpha1.TalosMachine) (names []string) {
+	for _, m := range controlplane.Among(machines) {
+		if meta.IsStatusConditionPresentAndEqual(m.Status.Conditions, v1alpha1.ConditionWrongVoters, status) {
 			names = append(names, m.Name)
 		}
 	}
 	return names
+}
+
+// reachableHosts returns the addresses of the machines that responded to their last inspection, by their member ID.
+func reachableHosts(machines []*v1alpha1.TalosMachine) map[uint64]string {
+	hosts := map[uint64]string{}
+	for _, m := range machines {
+		ready := meta.FindStatusCondition(m.Status.Conditions, v1alpha1.ConditionReady)
+		if ready == nil || m.Status.EtcdMember == nil {
+			continue
+		}
+		if ready.Status == metav1.ConditionTrue || ready.Reason == v1alpha1.ReasonMemberUnhealthy || ready.Reason == v1alpha1.ReasonNodeNotReady {
+			hosts[controlplane.Describe(m).MemberID] = controlplane.Address(m)
+		}
+	}
+	return hosts
 }
 
 // locked records who holds the cluster's lock, for people alone.

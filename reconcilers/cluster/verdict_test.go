@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -53,6 +54,9 @@ func recorded(name string, id v1alpha1.HexID) *v1alpha1.TalosMachine {
 
 func TestVerdict(t *testing.T) {
 	three := voters(3)
+	const givesUp = "Talos stops trying to promote a learner after 10 minutes or a reboot. In that case, "
+	const removeLearner = "remove it with `talosctl -n 192.0.2.1 etcd remove-member 0000000000000005`. " +
+		"If its node still exists, then wipe that node's EPHEMERAL volume, and its ETCD partition if it has one, so that it joins again."
 	const fewer = " Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster."
 	cases := []struct {
 		name         string
@@ -76,8 +80,17 @@ func TestVerdict(t *testing.T) {
 			"NoQuorum", "The etcd cluster has no quorum: 1 of 3 voters healthy, quorum 2. cp-2 is unhealthy: connection refused; cp-3 is unhealthy: it is not responding."},
 		{"one is ill, one has not started, one learns", facts{members: append(voters(3), but(voter(4), unstarted), but(voter(5), learner), but(voter(6), ill)), approved: 5, count: 5},
 			"MemberUnhealthy", "cp-5 is still a learner; cp-6 is unhealthy: it is not responding; https://192.0.2.4:2380 has not started. No other node can join while cp-5 is a learner. " +
-				"Talos stops trying to promote a learner after 10 minutes or a reboot. In that case, wipe its EPHEMERAL volume with " +
-				"`talosctl -n 192.0.2.5 reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL`, and it joins again."},
+				givesUp + removeLearner},
+		{"a learner's machine is known", facts{members: append(voters(3), but(voter(5), learner)), hosts: map[uint64]string{5: "cp-5.example.com"}, approved: 3, count: 3},
+			"MemberUnhealthy", "cp-5 is still a learner. No other node can join while cp-5 is a learner. " + givesUp + "wipe its node, so that it joins again. " +
+				"If `talosctl -n cp-5.example.com get volumestatus` lists ETCD as a partition, " +
+				"run `talosctl -n cp-5.example.com reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL,ETCD`. " +
+				"Otherwise, run `talosctl -n cp-5.example.com reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL`."},
+		{"a learner is dead, and its address responds", facts{members: append(voters(3), but(but(voter(5), learner), ill)), hosts: map[uint64]string{5: "192.0.2.5"}, approved: 3, count: 3},
+			"MemberUnhealthy", "cp-5 is unhealthy: it is not responding. No other node can join while cp-5 is a learner. " + givesUp + removeLearner},
+		{"unchecked voters", facts{members: three, uncheckedVoters: []string{"cp-2"}, approved: 3, count: 3},
+			"AsAsked", "Approved control plane nodes: 3. All etcd members are healthy voters. " +
+				"Could not check etcd's voters on cp-2. The TalosMachine's condition WrongVoters has the cause."},
 		{"a learner has not started", facts{members: append(voters(3), but(but(voter(4), learner), unstarted)), approved: 3, count: 3},
 			"MemberUnhealthy", "https://192.0.2.4:2380 has not started. No other node can join while https://192.0.2.4:2380 is a learner. " +
 				"If it does not start within a few minutes, remove it with `talosctl -n 192.0.2.1 etcd remove-member 0000000000000004`."},
@@ -106,6 +119,22 @@ func TestVerdict(t *testing.T) {
 				t.Errorf("got  %t %s: %s\nwant %s: %s", ready, reason, text, c.reason, c.text)
 			}
 		})
+	}
+}
+
+func TestReachableHosts(t *testing.T) {
+	inspected := func(name string, id v1alpha1.HexID, reason string) *v1alpha1.TalosMachine {
+		m := recorded(name, id)
+		m.Status.Address = name + ".example.com"
+		m.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: reason}}
+		return m
+	}
+	got := reachableHosts([]*v1alpha1.TalosMachine{
+		inspected("cp-1", "a1", v1alpha1.ReasonMemberUnhealthy), inspected("cp-2", "a2", v1alpha1.ReasonMachineUnreachable),
+		inspected("cp-3", "a3", v1alpha1.ReasonOtherCluster), inspected("cp-4", "", v1alpha1.ReasonMemberUnhealthy), recorded("cp-5", "a5"),
+	})
+	if want := map[uint64]string{0xa1: "cp-1.example.com"}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
@@ -33,10 +34,10 @@ func (i *inspector) recordVoters(ctx context.Context, node Node) {
 	wereWrong := before != nil && before.Status == metav1.ConditionTrue
 	switch voters, err := reader.Voters(ctx); {
 	case err == nil && voters.AreWrong():
-		message := wrongVotersMessage(voters, controlplane.Address(i.state.machine))
-		i.out.SetCondition(v1alpha1.ConditionWrongVoters, true, v1alpha1.ReasonWrongVoters, message)
-		if !wereWrong {
-			i.out.Warn(v1alpha1.ReasonWrongVoters, message)
+		finding, remedy := describeWrongVoters(voters), wrongVotersRemedy(controlplane.Address(i.state.machine))
+		i.out.SetCondition(v1alpha1.ConditionWrongVoters, true, v1alpha1.ReasonWrongVoters, finding+" "+remedy)
+		if !wereWrong { // An event is too short for the remedy, and could end in the middle of a command.
+			i.out.Warn(v1alpha1.ReasonWrongVoters, finding+" The condition WrongVoters has the remedy.")
 		}
 	case err != nil && wereWrong:
 		i.out.log.V(1).Info("failed to check the voters", "why", err.Error())
@@ -47,12 +48,20 @@ func (i *inspector) recordVoters(ctx context.Context, node Node) {
 	}
 }
 
-func wrongVotersMessage(v talos.Voters, host string) string {
+func describeWrongVoters(v talos.Voters) string {
 	return fmt.Sprintf("etcd's newest Raft snapshot on this machine counts the voters %s, but lists the voters %s. "+
-		"From its next start on, or already now, the member may acknowledge writes that the others do not have. Do not reboot the machine. "+
-		"Unless two other control plane nodes are Ready without this condition, take a backup and restore it. "+
-		"If they are, wipe the machine's EPHEMERAL volume, so that it joins etcd again: %s",
-		formatIDs(v.Counted), formatIDs(v.Listed), restoring.WipeCommand(host))
+		"From its next start on, or already now, the member may acknowledge writes that the others do not have. Do not reboot the machine.",
+		formatIDs(v.Counted), formatIDs(v.Listed))
+}
+
+// wrongVotersRemedy allows a wipe only if the others keep their quorum, and if the new member gets its voters from a
+// leader that has the right ones.
+func wrongVotersRemedy(host string) string {
+	return fmt.Sprintf("First save this member's data with `%s`. "+
+		"Then check that a majority of all etcd members (2 of 3, 3 of 4 or 5) are on other nodes that are Ready without this condition, "+
+		"and that the leader in the TalosCluster's status.members is one of them. If not, do not wipe the machine: take a backup and restore it. "+
+		"If so, make sure that the cluster endpoint leads to one of those nodes, and wipe the machine, so that it joins etcd again. %s",
+		shell.Command("talosctl", "-n", host, "etcd", "snapshot", "wrong-voters.snapshot"), restoring.WipeAdvice(host))
 }
 
 func formatIDs(ids []uint64) string {

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -57,5 +58,20 @@ func TestWrongVotersStayUntilASnapshotIsRight(t *testing.T) {
 		if got != step.want {
 			t.Errorf("%s: the condition is %q, want %q", step.name, got, step.want)
 		}
+	}
+}
+
+func TestWrongVotersRemedyHasItsPrecautionsBeforeTheWipe(t *testing.T) {
+	const wipe = "`talosctl -n 192.0.2.1 reset --graceful=false --reboot --system-labels-to-wipe "
+	rest := wrongVotersRemedy("192.0.2.1")
+	for _, want := range []string{
+		"`talosctl -n 192.0.2.1 etcd snapshot wrong-voters.snapshot`", "a majority of all etcd members", "the leader", "do not wipe",
+		"the cluster endpoint", "lists ETCD as a partition", wipe + "EPHEMERAL,ETCD`", "Otherwise", wipe + "EPHEMERAL`",
+	} {
+		_, after, found := strings.Cut(rest, want)
+		if !found {
+			t.Fatalf("%q is missing in the rest of the remedy: %s", want, rest)
+		}
+		rest = after
 	}
 }

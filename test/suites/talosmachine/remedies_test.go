@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -50,6 +51,10 @@ func TestWrongVotersAreReportedAndCured(t *testing.T) {
 		t.Fatalf("after the second restart, the condition is %+v", wrong)
 	}
 	t.Log(wrong.Message)
+	if want := "`talosctl -n " + affected.IP + " etcd snapshot "; !strings.Contains(wrong.Message, want) {
+		t.Fatalf("the message lacks %s", want)
+	}
+	f.saveSnapshot(affected)
 	f.runPrintedCommand(wrong.Message)
 	f.readyAgain()
 	f.wantNoWrongVoters()
@@ -65,6 +70,10 @@ func TestLearnerThatStaysIsCured(t *testing.T) {
 	message := f.untilClusterSays(v1alpha1.ReasonMemberUnhealthy, "No other node can join while cp-3 is a learner.")
 	learner.SetTiming(func(timing *faketalos.Timing) { *timing = usual })
 	f.runPrintedCommand(message)
+	// The status names no host unless the learner's TalosMachine has reported the member.
+	if strings.Contains(message, "then wipe that node's EPHEMERAL volume") {
+		f.wipe(learner)
+	}
 	f.readyAgain()
 
 	added, _ := f.unstarted("cp-4")
@@ -123,7 +132,8 @@ func (f *fleet) wantNoWrongVoters() {
 	}
 }
 
-var printedCommand = regexp.MustCompile(`talosctl -n (\S+) (?:reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL|etcd remove-member (\w+))`)
+// printedCommand ends a wipe at its backtick, to skip the command for an ETCD partition, which these nodes do not have.
+var printedCommand = regexp.MustCompile(`talosctl -n (\S+) (?:reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL\x60|etcd remove-member (\w+))`)
 
 // runPrintedCommand makes the call of the talosctl command in a message.
 func (f *fleet) runPrintedCommand(message string) {
@@ -144,6 +154,22 @@ func (f *fleet) runPrintedCommand(message string) {
 	must(f.t, err)
 	must(f.t, node.RemoveMember(f.t.Context(), id))
 	must(f.t, node.Close())
+}
+
+// saveSnapshot makes the call of talosctl etcd snapshot.
+func (f *fleet) saveSnapshot(n *faketalos.Node) {
+	f.t.Helper()
+	node, err := talos.NewRestorer(f.loadBundle(), talos.Options{Address: n.Endpoint()})
+	must(f.t, err)
+	defer func() { must(f.t, node.Close()) }()
+	f.until("a snapshot of "+n.Name, func(ctx context.Context) error {
+		stream, err := node.Snapshot(ctx)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, stream)
+		return errors.Join(err, stream.Close())
+	})
 }
 
 // wipe resets a node's EPHEMERAL without leaving etcd, and waits for its next boot.
