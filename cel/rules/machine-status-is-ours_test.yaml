@@ -10,7 +10,7 @@ defaults:
       nodeName: cp-1
       etcdMember: {id: a1}
       conditions: [{type: Ready, status: 'False', reason: Leaving}, {type: Removal, status: 'True', reason: RemovalApproved}]
-  message: 'Writing condition Ready or Removal, or etcdMember, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-1 as alice@example.com is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
+  message: 'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-1 as alice@example.com is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
 cases:
 - name: the member taken away
   patch: {status: {etcdMember: null}}
@@ -40,6 +40,16 @@ cases:
   expect: deny
 - name: another address
   patch: {status: {address: 192.0.2.66}}
+  expect: deny
+- name: an address of etcd forged
+  patch: {status: {etcdAddress: 192.0.2.13}}
+  expect: deny
+- name: wrong voters forged
+  patch: {status: {conditions: [{type: Ready, status: 'False', reason: Leaving}, {type: Removal, status: 'True', reason: RemovalApproved}, {type: WrongVoters, status: 'True', reason: Forged}]}}
+  expect: deny
+- name: wrong voters taken away
+  old: {status: {conditions: [{type: WrongVoters, status: 'True', reason: WrongVoters}]}}
+  patch: {status: {conditions: null}}
   expect: deny
 - name: another node
   patch: {status: {nodeName: cp-6}}
@@ -76,4 +86,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {etcdMember: null}}
   expect: deny
-  message: 'Writing condition Ready or Removal, or etcdMember, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-1 as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
+  message: 'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-1 as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
