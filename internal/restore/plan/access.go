@@ -45,9 +45,11 @@ func Reacher(kube client.Reader) Open {
 			return nil, fmt.Errorf("%w; %w", storeErr, bundleErr)
 		}
 		a := &secretAccess{plane: controlplane.New(kube, talos.Timeouts{}), machines: machines, bundle: secrets.Bundle}
+		nodes := &restore.Talos{Bundle: a.bundle}
+		a.closers = append(a.closers, nodes.Close)
 		a.sources = preflight.Sources{
 			Store: at, StoreErr: storeErr, BundleErr: bundleErr, Dial: a.dial,
-			Probe: (&restore.Talos{Bundle: a.bundle}).Probe, StoreAt: preflight.StoreAt(kube, net.DefaultResolver.LookupHost),
+			Probe: nodes.Probe, StoreAt: preflight.StoreAt(kube, net.DefaultResolver.LookupHost),
 		}
 		if bundleErr == nil {
 			a.sources.Key, a.sources.Authorities, a.sources.Hosting = secrets.Key, secrets.Authorities, hostingOf(ctx, kube, cluster.Namespace, secrets.Bundle)

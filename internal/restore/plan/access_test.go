@@ -83,5 +83,8 @@ func TestReacher(t *testing.T) {
 	if s := b.Sources(); s.Key == nil || s.BundleErr != nil || !errors.Is(s.StoreErr, store.ErrSettings) {
 		t.Errorf("got %+v", s)
 	}
+	if a, ok := b.(*secretAccess); !ok || len(a.closers) != 1 {
+		t.Error("Close would leave the connections of the probes open")
+	}
 	must(t, b.Close())
 }

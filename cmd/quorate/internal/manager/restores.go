@@ -207,11 +207,15 @@ func recoveredBy(plane *controlplane.Access) func(context.Context, *v1alpha1.Tal
 		if err != nil {
 			return marker.Probe{}, err
 		}
-		return marker.Proven(ctx, &marker.Talos{Bundle: bundle}, is)
+		nodes := &marker.Talos{Bundle: bundle}
+		defer func() { _ = nodes.Close() }() // The connections were only used to read.
+		return marker.Proven(ctx, nodes, is)
 	}
 }
 
 // probe asks the etcd beside a machine API.
 func probe(ctx context.Context, b *talos.Bundle, address string) (marker.Probe, error) {
-	return (&marker.Talos{Bundle: b}).Probe(ctx, address)
+	nodes := &marker.Talos{Bundle: b}
+	defer func() { _ = nodes.Close() }() // The connection was only used to read.
+	return nodes.Probe(ctx, address)
 }
