@@ -32,6 +32,8 @@ type Node struct {
 	api     restore.Describer
 	// lacksKey is set if the node's configuration does not have the bundle's encryption key.
 	lacksKey bool
+	// keyErr is why the configuration could not be searched for that key.
+	keyErr error
 }
 
 // keyHolder is an optional part of restore.Describer, which cannot grow because other programs implement it.
@@ -133,7 +135,7 @@ func (n *Node) query(ctx context.Context, s Sources, offline bool) {
 	}
 	if holder, ok := n.api.(keyHolder); ok && n.Err == nil {
 		has, err := holder.HasEncryptionKey(ctx) // Only an administrator may read the configuration.
-		n.lacksKey = err == nil && !has
+		n.lacksKey, n.keyErr = err == nil && !has, err
 	}
 	if <-probed; n.EtcdErr == nil {
 		n.MemberID, n.PeerURLs = n.Etcd.MemberID, n.Etcd.PeerURLs()
@@ -145,18 +147,21 @@ func (n *Node) query(ctx context.Context, s Sources, offline bool) {
 
 // keyDoubts warns after a rotation of the key that encrypts Secrets. It blocks nothing, because a snapshot from after
 // the rotation is fine, and its metadata does not say which keys it needs.
-func (f *Facts) keyDoubts() []string {
+func (f *Facts) keyDoubts() (doubts []string) {
 	var names []string
 	for _, n := range f.Nodes {
 		if n.lacksKey {
 			names = append(names, n.Machine)
 		}
+		if n.keyErr != nil {
+			doubts = append(doubts, fmt.Sprintf("Could not check whether the machine configuration of %s can decrypt the restored Secrets: %v.", n.Machine, n.keyErr))
+		}
 	}
 	if len(names) == 0 {
-		return nil
+		return doubts
 	}
-	return []string{fmt.Sprintf("The machine configuration of %s does not contain the secrets bundle's encryption key, so the API servers may be unable to decrypt "+
-		"the restored Secrets. Before you continue, make sure that the configuration has every key or KMS provider that was in use when the snapshot was taken.", strings.Join(names, ", "))}
+	return append(doubts, fmt.Sprintf("The machine configuration of %s does not contain the secrets bundle's encryption key, so the API servers may be unable to decrypt "+
+		"the restored Secrets. Before you continue, make sure that the configuration has every key or KMS provider that was in use when the snapshot was taken.", strings.Join(names, ", ")))
 }
 
 // uncertainErrors may be due to the network or the clock of the user's computer, or may pass by themselves.
