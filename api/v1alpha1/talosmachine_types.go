@@ -33,13 +33,11 @@ type TalosMachine struct {
 	Status TalosMachineStatus `json:"status,omitzero"`
 }
 
-// The condition of a TalosMachine whose etcd member has the wrong voters, and its reasons.
+// The condition of a TalosMachine whose etcd member has the wrong voters. While it is True, its reason is ReasonWrongVoters.
 const (
 	// ConditionWrongVoters is True if the member's newest Raft snapshot counts other voters than it lists, and
 	// Unknown if that snapshot cannot be read. Otherwise it is absent.
 	ConditionWrongVoters = "WrongVoters"
-	// ReasonWrongVoters is also a reason of a TalosCluster's Ready condition.
-	ReasonWrongVoters = "WrongVoters"
 	// ReasonVotersUnchecked is the reason while the condition is Unknown.
 	ReasonVotersUnchecked = "VotersUnchecked"
 )

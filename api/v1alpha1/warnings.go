@@ -21,7 +21,7 @@ const (
 
 // Reasons of the condition VotersAtRisk.
 const (
-	// ReasonWrongVoters means that a member's Raft snapshot has the wrong voters.
+	// ReasonWrongVoters means that a member's Raft snapshot has the wrong voters. TalosMachines and TalosClusters use it too.
 	ReasonWrongVoters = "WrongVoters"
 	// ReasonCorrectionFailed means that an agent could not write the Raft snapshot that prevents wrong voters.
 	ReasonCorrectionFailed = "CorrectionFailed"

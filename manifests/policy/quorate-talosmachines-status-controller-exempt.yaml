@@ -24,19 +24,20 @@ spec:
       scope: '*'
   validations:
   - expression: |-
-      object.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal'])
-        == oldObject.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal'])
+      object.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
+        == oldObject.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
       && object.?status.?etcdMember == oldObject.?status.?etcdMember
+      && object.?status.?etcdAddress == oldObject.?status.?etcdAddress
       && object.?status.?address == oldObject.?status.?address
       && object.?status.?clusterEndpoint == oldObject.?status.?clusterEndpoint
       && object.?status.?nodeName == oldObject.?status.?nodeName
       && object.?status.?observedReconcileRequest == oldObject.?status.?observedReconcileRequest
-    message: 'Writing condition Ready or Removal, or etcdMember, address, clusterEndpoint,
-      nodeName or observedReconcileRequest is refused: only the controller can write
-      these status fields. Change the spec or the machine itself instead, and the
-      controller will update the status. (machine-status-is-ours)'
+    message: 'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress,
+      address, clusterEndpoint, nodeName or observedReconcileRequest is refused: only
+      the controller can write these status fields. Change the spec or the machine
+      itself instead, and the controller will update the status. (machine-status-is-ours)'
     messageExpression: |-
-      'Writing condition Ready or Removal, or etcdMember, address, clusterEndpoint, nodeName or observedReconcileRequest of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
+      'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---
