@@ -5,6 +5,9 @@ package realnodes
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,4 +48,26 @@ func TestMemberIsNotRemovedForAVolumeThatCannotExist(t *testing.T) {
 		t.Errorf("want the change admitted without a warning: %s%s", result.Stdout, result.Stderr)
 	}
 	wantWaiting("StorageClass standard has no provisioner")
+
+	classOf(t, "roomy", false, "30Gi")
+	admitted(t, e, `patch etcd/main --type=merge -p {"spec":{"storage":{"class":"roomy"}}}`,
+		"wait --timeout=5m --for=jsonpath={.status.space.volume}=30Gi etcd/main")
+	must(t, awaitCalm(within(t, limit), e))
+}
+
+// classOf makes a class with three volumes of each size.
+func classOf(t *testing.T, name string, grows bool, sizes ...string) {
+	all := fmt.Sprintf("apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: %s}\nprovisioner: kubernetes.io/no-provisioner\nallowVolumeExpansion: %t\n", name, grows)
+	for i, size := range slices.Repeat(sizes, 3) {
+		dir := filepath.Join(shared.Dir(), "volumes", fmt.Sprint(name, i))
+		must(t, os.Mkdir(dir, 0o755))
+		all += fmt.Sprintf(`---
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: %s%d}
+spec: {storageClassName: %[1]s, capacity: {storage: %[3]s}, accessModes: [ReadWriteOnce], local: {path: %s},
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}}
+`, name, i, size, dir)
+	}
+	kubectlInput(t, all, "apply", "-f", "-")
 }

@@ -5,8 +5,6 @@ package realnodes
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -105,23 +103,6 @@ func TestUpkeepOfSpace(t *testing.T) {
 	}))
 	goesOn(t, w, 10)
 	t.Logf("the longest pause was %s while defragmenting, and %s without\n%s", w.LongestPause().Round(time.Millisecond), without.Round(time.Millisecond), kubectl(t, "events", "--for=etcd/sparse"))
-}
-
-// classOf makes a class with three volumes of each size.
-func classOf(t *testing.T, name string, grows bool, sizes ...string) {
-	all := fmt.Sprintf("apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: %s}\nprovisioner: kubernetes.io/no-provisioner\nallowVolumeExpansion: %t\n", name, grows)
-	for i, size := range slices.Repeat(sizes, 3) {
-		dir := filepath.Join(shared.Dir(), "volumes", fmt.Sprint(name, i))
-		must(t, os.Mkdir(dir, 0o755))
-		all += fmt.Sprintf(`---
-apiVersion: v1
-kind: PersistentVolume
-metadata: {name: %s%d}
-spec: {storageClassName: %[1]s, capacity: {storage: %[3]s}, accessModes: [ReadWriteOnce], local: {path: %s},
-  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}}
-`, name, i, size, dir)
-	}
-	kubectlInput(t, all, "apply", "-f", "-")
 }
 
 func TestUpkeepOfVolumes(t *testing.T) {
