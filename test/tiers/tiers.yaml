@@ -29,8 +29,11 @@ packages:
     minutes: 36
     alone:
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
+      TestDrainsWaitDuringADispute: 9
       TestHighUserIDs: 4
       TestLeasedKeysOutliveARestore: 11
+      TestMemberIsNotRemovedForAVolumeThatCannotExist: 5
+      TestMembersRunOutOfMemory: 5
       TestMigrationFromBitnami: 6
       TestObstacles: 7
       TestRecorderCatchesUpOnlyOnASmallBacklog: 6
@@ -76,7 +79,7 @@ packages:
       - TestTwoDeletionsAtOnce
       - TestWorker
       - TestWorkerOfAnotherCluster
-    minutes: 9
+    minutes: 11
     alone: {TestCrashMatrix: 15}
     parallel: {TestCrashMatrix: 8}
 
@@ -130,12 +133,14 @@ packages:
       TestCrashMatrixOfUpgrades: 6
       TestPasswordClientKeepsOneConnection: 12
       TestShortOutages: 10
+      TestStatusNamesTheCause: 8
     parallel:
       TestActionsAgainstObstacles: 9
       TestCrashMatrix: 8
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 6
       TestShortOutages: 5
+      TestStatusNamesTheCause: 5
 
   - path: test/suites/talosrestore
     default: long
@@ -158,7 +163,7 @@ packages:
   - path: test/suites/talosrecovery
     default: long
     ci: [TestCommandGoesOn, TestEndpointNodeCannotBeDeleted, TestRestoreRefusesADeadEndpoint]
-    minutes: 9
+    minutes: 12
 
   - path: test/suites/agent
     default: long
