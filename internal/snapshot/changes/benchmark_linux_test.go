@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -114,20 +115,25 @@ func TestSegmentsBenchmark(t *testing.T) {
 		}
 		return err
 	}
-	measure := func(name string, do func(a Archive, segments int) error) {
+	// Each figure is the mean of the rounds. A single short run depends on when the garbage collector starts.
+	measure := func(name string, rounds int, do func(a Archive, segments int) error) {
 		var wall, cpu [2]float64
-		for i, segments := range []int{few, many} {
-			began, used := time.Now(), cpuSeconds(t)
-			must(t, do(archiveOf(segments), segments))
-			wall[i], cpu[i] = time.Since(began).Seconds(), cpuSeconds(t)-used
+		for range rounds {
+			for i, segments := range []int{few, many} {
+				runtime.GC()
+				began, used := time.Now(), cpuSeconds(t)
+				must(t, do(archiveOf(segments), segments))
+				wall[i] += time.Since(began).Seconds() / float64(rounds)
+				cpu[i] += (cpuSeconds(t) - used) / float64(rounds)
+			}
 		}
 		t.Logf("%s: %.2f s and %.2f s (ratio %.1f); CPU %.2f s and %.2f s (ratio %.1f)", name, wall[0], wall[1], wall[1]/wall[0], cpu[0], cpu[1], cpu[1]/cpu[0])
 	}
-	measure("list", func(a Archive, _ int) error {
+	measure("list", 3, func(a Archive, _ int) error {
 		_, err := surveyStore(ctx, a, w.source, epoch)
 		return err
 	})
-	measure("restore", func(a Archive, segments int) error {
+	measure("restore", 1, func(a Archive, segments int) error {
 		p, err := a.Resolve(ctx, toLatest)
 		must(t, err)
 		f, err := a.Build(ctx, p)
@@ -140,7 +146,7 @@ func TestSegmentsBenchmark(t *testing.T) {
 	t.Logf("peak so far: %d MiB", peakMiB(t))
 	w.describe(few)
 	w.describe(many)
-	measure("prune", prune)
+	measure("prune", 3, prune)
 
 	errs := make([]error, 4)
 	parallel.For(len(errs), func(i int) { errs[i] = prune(archiveOf(many), many) })
