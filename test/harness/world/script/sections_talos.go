@@ -84,7 +84,7 @@ var machines = Section{
 		{
 			Name: "an administrator clears the machine's etcd member", As: Admin,
 			Command: `kubectl patch talosmachine/cp-3 --subresource=status --type=merge -p '{"status":{"etcdMember":null}}'`,
-			Want:    refused("machine-status-is-ours", "etcdMember, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-3", "Change the spec or the machine itself instead"),
+			Want:    refused("machine-status-is-ours", "etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-3", "Change the spec or the machine itself instead"),
 		},
 		{Name: "lower the count to 1", Command: setCount(1), Want: allowed("patched")},
 		{
