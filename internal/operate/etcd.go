@@ -284,7 +284,8 @@ func (p *EtcdPlan) warnOfMismatch(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup) {
 		}
 		return isLater && (target.Latest || target.Time != nil && !target.Time.Before(&s.Time) || target.Revision > 0 && s.Revision <= target.Revision)
 	}
-	if !at.IsZero() && !slices.ContainsFunc(b.Status.AllSnapshots(), isSoundBase) {
+	isOverwritten := !e.Status.Repair.OverwrittenDispute.IsZero() // The data that is left may be the wrong one.
+	if !at.IsZero() && (isOverwritten || !slices.ContainsFunc(b.Status.AllSnapshots(), isSoundBase)) {
 		p.Lost = append(p.Lost, fmt.Sprintf("The members had different data at %s, and possibly earlier. The restored data may come from a member whose data was wrong.", at.UTC().Format(time.RFC3339)))
 	}
 }

@@ -57,6 +57,13 @@ func TestPlanWarnsOfDataFromBeforeAMismatch(t *testing.T) {
 	}
 }
 
+func TestPlanWarnsOfDataAfterAnOverwrite(t *testing.T) {
+	status := v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{LastMismatch: *atHour(4), OverwrittenDispute: *atHour(3)}}
+	if p := planWithRecording(t, status, EtcdRequest{}); !strings.Contains(strings.Join(p.Lost, " "), "a member whose data was wrong") {
+		t.Errorf("the plan loses %q, want a warning for the snapshot after the overwrite", p.Lost)
+	}
+}
+
 func TestPlanOfARestoreInADispute(t *testing.T) {
 	status := v1alpha1.EtcdStatus{
 		Members:    []v1alpha1.EtcdMember{{Name: "main-0", ID: "a0"}, {Name: "main-1", ID: "a1"}},

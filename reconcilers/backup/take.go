@@ -34,7 +34,7 @@ func (c *taker) decide(context.Context) error {
 	d.hasUnsavedVersion = c.subject.unsavedVersion() != nil
 	if newest := c.seen.newest(now); newest != nil && newest.DataDisputed {
 		cluster, _ := c.subject.watched()
-		d.followsDispute = !cluster.disputed
+		d.followsDispute = !cluster.disputed && !cluster.isOverwritten
 	}
 	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
 	if request := c.request(); request != c.backup.BackupStatus().ObservedBackupRequest {

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,12 +79,16 @@ func (c *etcdSubject) reportVersions() {
 	if c.seen == nil {
 		return
 	}
-	var dispute time.Time
-	if c.etcd != nil {
-		dispute = cmp.Or(c.etcd.Status.Repair.DisputedSince, c.etcd.Status.Repair.OverwrittenDispute).Time
+	var descriptions []string
+	if c.etcd != nil { // A dispute that continues after an overwrite has a new time.
+		for _, dispute := range slices.CompactFunc([]time.Time{c.etcd.Status.Repair.OverwrittenDispute.Time, c.etcd.Status.Repair.DisputedSince.Time}, time.Time.Equal) {
+			if saved := c.seen.savedVersions(dispute); len(saved) > 0 {
+				descriptions = append(descriptions, describeVersions(c.object, dispute, saved))
+			}
+		}
 	}
-	if saved := c.seen.savedVersions(dispute); len(saved) > 0 {
-		c.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, describeVersions(c.object, dispute, saved))
+	if len(descriptions) > 0 {
+		c.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, strings.Join(descriptions, " After a version was overwritten: "))
 	} else {
 		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionVersionsSaved)
 	}

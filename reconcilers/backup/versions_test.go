@@ -112,6 +112,7 @@ func TestVersionsOutlastAnOverwrite(t *testing.T) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
 		during := w.versionsSaved()
 		w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: w.etcd.Status.Repair.DisputedSince}
+		w.wantSnapshotsOf("cp-1", "cp-2") // The data that is left must not become the default snapshot at once.
 		w.write(24 * time.Hour)
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
 		if got := w.versionsSaved(); got != during || len(w.get().Status.Snapshots) != 4 {
@@ -121,6 +122,19 @@ func TestVersionsOutlastAnOverwrite(t *testing.T) {
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
 		if got := w.versionsSaved(); got != "" || len(w.get().Status.Snapshots) != 1 {
 			t.Errorf("after the acknowledgement, the condition says %q, and the snapshots are %+v", got, w.get().Status.Snapshots)
+		}
+	})
+}
+
+func TestRenewedDisputeNamesTheLostVersion(t *testing.T) {
+	duringDispute(t, func(w *disputeWorld) {
+		w.wantSnapshotsOf("cp-1", "cp-2")
+		earlier, since := w.versionsSaved(), w.etcd.Status.Repair.DisputedSince
+		w.beginDispute()
+		w.etcd.Status.Repair.OverwrittenDispute = since
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2")
+		if got := w.versionsSaved(); !strings.Contains(got, earlier) || !strings.Contains(got, w.get().Status.Snapshots[0].Name) {
+			t.Errorf("got %q, want the newest snapshot and %q", got, earlier)
 		}
 	})
 }

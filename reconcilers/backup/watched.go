@@ -34,6 +34,8 @@ type watched struct {
 	maxResponse int
 	quota       int64
 	disputed    bool
+	// isOverwritten is set until a user acknowledges that a version of disputed data was lost.
+	isOverwritten bool
 	// mismatch is an Etcd's status.repair.lastMismatch.
 	mismatch time.Time
 	sources  func(context.Context) ([]recorder.Source, error)
@@ -64,7 +66,7 @@ func (c *etcdSubject) watched() (watched, bool) {
 	w := watched{
 		source:   changes.Source{EtcdUID: string(e.UID), EtcdClusterID: string(e.Status.ClusterID)},
 		identity: recordedAs(e), maxResponse: maxResponseOf(e), quota: defaultQuota, disputed: e.Status.Repair.DataDisputed,
-		mismatch: e.Status.Repair.LastMismatch.Time,
+		mismatch: e.Status.Repair.LastMismatch.Time, isOverwritten: !e.Status.Repair.OverwrittenDispute.IsZero(),
 	}
 	if quota := e.Status.Space.Quota; quota != nil {
 		w.quota = quota.Value()

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,6 +138,33 @@ func TestCommandDoesNotFollowAMemberToOtherData(t *testing.T) {
 				l.fatal(fmt.Sprintf("want the loss of a version to be reported: %t", c.isVersionLost))
 			}
 		})
+	}
+}
+
+func TestCommandIsVoidIfAMemberChangesSidesWhileItsPeerIsDown(t *testing.T) {
+	l := settledLife(t, 5)
+	d := l.withDatabase()
+	maps.Copy(d.hashes, map[string]uint32{"main-1": 11, "main-2": 11})
+	l.passFor(2 * checkInterval)
+	printedFor := l.etcd().Status.Repair.DisputedSince
+	l.diskOf(2).damaged = true
+	l.passFor(2 * checkInterval)
+	l.wantStatus("To keep the data of main-1 and main-2")
+	delete(d.hashes, "main-1") // It has received the data of main-0.
+	l.passFor(2 * checkInterval)
+	if now := l.etcd().Status.Repair; !now.DataDisputed || now.DisputedSince.Equal(&printedFor) {
+		l.fatal("want a renewed dispute, because the command for main-1 would now choose the other data")
+	}
+}
+
+func TestNoRestartIsAdvisedDuringADispute(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	l.etcd().Status.Repair.DataDisputed = true
+	l.setUnready("main-1")
+	l.reportFromAgents(map[string]any{"unready": "read through main: context deadline exceeded", "wrongVoters": true})
+	l.reconcileOnly(25)
+	if said := l.allMessages(); !strings.Contains(said, "Choose the data to keep first") || strings.Contains(said, "kubectl delete") {
+		t.Errorf("want no advice to stop a member that may have the only good copy:\n%s", said)
 	}
 }
 

@@ -22,7 +22,7 @@ func isOverwritten(s *state.Observed, f guard.DataFinding) bool {
 }
 
 // regroup updates the groups of a dispute that continues. If a member has changed sides, a command that names it would
-// now choose other data. The dispute then begins anew, which voids the earlier commands and the choice.
+// now choose other data. The dispute then begins again, which voids the earlier commands and the choice.
 func regroup(s *state.Observed, found *v1alpha1.RepairStatus, compared [][]uint64) {
 	before := found.DataGroups
 	found.DataGroups = nil
