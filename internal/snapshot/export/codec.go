@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	yamlv3 "go.yaml.in/yaml/v3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -135,6 +136,23 @@ func fieldsOf(t reflect.Type) map[protowire.Number]reflect.StructField {
 	return fields
 }
 
+// hasInvalidUTF8 reports whether any text in an unstructured value has bytes that JSON cannot hold.
+func hasInvalidUTF8(value any) bool {
+	switch value := value.(type) {
+	case string:
+		return !utf8.ValidString(value)
+	case []any:
+		return slices.ContainsFunc(value, hasInvalidUTF8)
+	case map[string]any:
+		for key, field := range value {
+			if !utf8.ValidString(key) || hasInvalidUTF8(field) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // encode returns a YAML document that kubectl reads as exactly this object, and warnings. YAML libraries
 // get some text wrong, such as the key "<<", so such an object is written in YAML's JSON subset.
 func encode(o *unstructured.Unstructured) (document []byte, warnings []string, err error) {
@@ -145,8 +163,7 @@ func encode(o *unstructured.Unstructured) (document []byte, warnings []string, e
 	if len(want) > apivalidation.TotalAnnotationSizeLimitB-sizeOf(o.GetAnnotations()) {
 		warnings = append(warnings, "too large for the annotation that kubectl apply writes; use kubectl apply --server-side")
 	}
-	// The encoder writes this escape only in place of an invalid byte.
-	if bytes.Contains(bytes.ReplaceAll(want, []byte(`\\`), nil), []byte(`\ufffd`)) {
+	if hasInvalidUTF8(o.Object) {
 		warnings = append(warnings, "bytes that are not UTF-8 were replaced with U+FFFD")
 		if err := utiljson.Unmarshal(want, &o.Object); err != nil {
 			return nil, nil, errNoObject
