@@ -179,7 +179,7 @@ func TestEnabledAuthenticationOutdatesTheBase(t *testing.T) {
 				}
 			}
 			must(w.t, w.config.Archive.ExpireAccessNotes(w.t.Context(), []snapshot.Meta{base}))
-			expect(base.Time.Add(interval), false)
+			expect(base.Time.Add(interval), isAway) // A new recorder does not know when its predecessor last checked the access.
 			expect(w.State().Stored.Until, true)
 			must(w.t, w.config.Archive.ExpireAccessNotes(w.t.Context(), nil))
 			expect(w.State().Stored.Until, false)
