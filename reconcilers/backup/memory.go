@@ -43,7 +43,8 @@ func (m *memory) update(change func(*remembered)) remembered {
 
 // memories has the memory of each existing backup.
 type memories struct {
-	byName sync.Map
+	mu     sync.Mutex
+	byName map[memoryKey]*memory
 }
 
 type memoryKey struct {
@@ -53,8 +54,9 @@ type memoryKey struct {
 
 // of returns a backup's memory. For a deleted backup, it returns an empty one that is not kept.
 func (m *memories) of(b v1alpha1.Backup) *memory {
-	value, _ := m.byName.Load(memoryKey{kindOf(b), client.ObjectKeyFromObject(b)})
-	if kept, ok := value.(*memory); ok && kept.uid == b.GetUID() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if kept := m.byName[memoryKey{kindOf(b), client.ObjectKeyFromObject(b)}]; kept != nil && kept.uid == b.GetUID() {
 		return kept
 	}
 	return &memory{uid: b.GetUID()}
@@ -62,11 +64,19 @@ func (m *memories) of(b v1alpha1.Backup) *memory {
 
 // ensure keeps a memory for a backup that has just been read, in place of that of an earlier backup of its name.
 func (m *memories) ensure(b v1alpha1.Backup) {
-	m.byName.Store(memoryKey{kindOf(b), client.ObjectKeyFromObject(b)}, m.of(b))
+	kept := m.of(b)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.byName == nil {
+		m.byName = map[memoryKey]*memory{}
+	}
+	m.byName[memoryKey{kindOf(b), client.ObjectKeyFromObject(b)}] = kept
 }
 
 func (m *memories) forget(kind string, name types.NamespacedName) {
-	m.byName.Delete(memoryKey{kind, name})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.byName, memoryKey{kind, name})
 }
 
 // firstPause is the wait after an attempt that failed; it doubles up to lastPause.

@@ -4,17 +4,11 @@ import "testing"
 
 func TestDeletedBackupIsForgotten(t *testing.T) {
 	w := newWorld(t)
-	countMemories := func() (count int) {
-		for range w.r.memories.byName.Range {
-			count++
-		}
-		return count
-	}
 	w.reconcile()
 	b := w.backup()
 	w.r.memories.of(b).update(markStoreUnread)
-	if !w.r.memories.of(b).get().isStoreUnread || countMemories() != 1 {
-		t.Fatalf("%d backups are remembered, want the existing one", countMemories())
+	if !w.r.memories.of(b).get().isStoreUnread || len(w.r.memories.byName) != 1 {
+		t.Fatalf("%d backups are remembered, want the existing one", len(w.r.memories.byName))
 	}
 	recreated := b.DeepCopy()
 	recreated.UID += "-recreated"
@@ -25,8 +19,8 @@ func TestDeletedBackupIsForgotten(t *testing.T) {
 	w.remove(b)
 	w.reconcile()
 	w.r.newCycle(b).memory.update(markStoreUnread) // A recording can report once more while it ends.
-	if countMemories() != 0 {
-		t.Errorf("%d backups are remembered after the deletion, want none", countMemories())
+	if len(w.r.memories.byName) != 0 {
+		t.Errorf("%d backups are remembered after the deletion, want none", len(w.r.memories.byName))
 	}
 }
 

@@ -33,10 +33,10 @@ func (l *life) wantBudget(minAvailable int, exempt ...string) {
 	}
 }
 
-func (l *life) wantCondition(kind string, want bool) {
+func (l *life) wantNotTrue(kind string) {
 	l.t.Helper()
-	if meta.IsStatusConditionTrue(l.etcd().Status.Conditions, kind) != want {
-		l.fatal(fmt.Sprintf("want the condition %s to be %t", kind, want))
+	if meta.IsStatusConditionTrue(l.etcd().Status.Conditions, kind) {
+		l.fatal("the condition " + kind + " is True")
 	}
 }
 
@@ -60,7 +60,7 @@ func TestBudgetAllowsNoEvictionDuringADispute(t *testing.T) {
 			l.passFor(2 * checkInterval)
 			l.wantNoWrongData()
 			l.wantBudget(2)
-			l.wantCondition(v1alpha1.ConditionDrainsBlocked, false)
+			l.wantNotTrue(v1alpha1.ConditionDrainsBlocked)
 		})
 	}
 }
@@ -70,7 +70,7 @@ func TestDisputeWithoutABudgetWarnsOfDrains(t *testing.T) {
 	l.edit(func(s *v1alpha1.EtcdSpec) { s.PodDisruptionBudget = v1alpha1.BudgetDisabled })
 	l.passFor(checkInterval)
 	l.wantStatus("Do not drain the members' nodes")
-	l.wantCondition(v1alpha1.ConditionDrainsBlocked, false)
+	l.wantNotTrue(v1alpha1.ConditionDrainsBlocked)
 }
 
 // The pod of a corrupt member stays ready in a paused Etcd. The eviction of another one would leave one good copy.
@@ -102,7 +102,7 @@ func TestOverwriteIsReportedUntilItIsAcknowledged(t *testing.T) {
 			metav1.SetMetaDataAnnotation(&l.etcd().ObjectMeta, v1alpha1.AnnotationAcknowledgeOverwrite, "1700000000")
 			l.passFor(time.Hour)
 			l.wantStatus("ERR_DATA_OVERWRITTEN")
-			l.wantCondition(v1alpha1.ConditionReady, false)
+			l.wantNotTrue(v1alpha1.ConditionReady)
 
 			command := regexp.MustCompile(`To acknowledge this, run "kubectl annotate --overwrite -n plant etcd/main (\S+)=(\S+)"`).FindStringSubmatch(edits.Says(l.etcd().Status))
 			l.etcd().Annotations[command[1]] = command[2]
@@ -201,7 +201,7 @@ func TestStatusNamesTheSavedVersions(t *testing.T) {
 	l.choose("main-1")
 	l.passFor(2 * checkInterval)
 	l.wantNoWrongData()
-	l.wantCondition(v1alpha1.ConditionVersionsSaved, false)
+	l.wantNotTrue(v1alpha1.ConditionVersionsSaved)
 }
 
 func TestMemberIsNotReplacedForAClassThatDoesNotExist(t *testing.T) {

@@ -85,7 +85,11 @@ func newRecorded(t *testing.T, release etcdcluster.Release, seed uint64) *record
 
 func (r *recorded) index() *changes.Index {
 	r.t.Helper()
-	x, err := r.archive.Index(r.ctx)
+	var x *changes.Index
+	err := r.archive.UseIndex(r.ctx, func(listed *changes.Index) error {
+		x = listed
+		return nil
+	})
 	must(r.t, err)
 	return x
 }
