@@ -27,13 +27,13 @@ func TestCompare(t *testing.T) {
 		"body":      "func Twice(n int) int { return n + n }",
 		"grown":     "type Side struct{ Length, Width int }\n\nfunc Thrice(n int) int { return 3 * n }",
 		"function":  "func twice(n int) int { return 2 * n }",
-		"field":     "type Side struct{ Length any }",
+		"field":     "type Side struct{ Length float64 }",
 		"parameter": "func Square(side, times int) int { return side * side * times }",
 		"method":    "type Shape interface{ Area() int; Edge() int }",
 		"main":      "func main() {}",
 	})
 	want := []string{
-		"./field.Side.Length: changed from int to any",
+		"./field.Side.Length: changed from int to float64",
 		"./function.Twice: removed",
 		"package example.com/product/gone: removed",
 		"./method.Shape.Edge: added",

@@ -99,7 +99,7 @@ func allReleases(root string) ([]release, error) {
 	if err != nil {
 		return nil, err
 	}
-	linter, err := linterPlan(root)
+	linter, err := linterPlanFor(root, prebuiltLinterGo)
 	if err != nil {
 		return nil, err
 	}

@@ -48,6 +48,10 @@ const prebuiltLinterGo = "go1.26"
 // all developers get the same findings. The linter cannot read packages of a newer Go than
 // it was built with, so each Go minor has its own folder.
 func linterPlan(root string) (*plan, error) {
+	return linterPlanFor(root, goversion.Lang(runtime.Version()))
+}
+
+func linterPlanFor(root, goMinor string) (*plan, error) {
 	const path = "github.com/golangci/golangci-lint/v2"
 	module := filepath.Join(root, "test", "tools", "golangci-lint")
 	version, err := pinned(module, path)
@@ -55,7 +59,6 @@ func linterPlan(root string) (*plan, error) {
 		return nil, err
 	}
 	linter := target{name: "golangci-lint", version: version, module: module, pkg: path + "/cmd/golangci-lint", flags: []string{"-ldflags=-s -w"}}
-	goMinor := goversion.Lang(runtime.Version())
 	if goMinor == prebuiltLinterGo {
 		linter.release, linter.conda = linterRelease(version), condaPackage{"golangci-lint", strings.TrimPrefix(version, "v")}
 	}
