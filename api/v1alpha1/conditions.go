@@ -50,7 +50,17 @@ const (
 	ConditionMergeFailed = "MergeFailed"
 	// ConditionScratchSpaceLow means that the snapshots will soon be too large for the manager's disk.
 	ConditionScratchSpaceLow = "ScratchSpaceLow"
+	// ConditionRetentionFailed means that old snapshots cannot be deleted, or that the bucket's
+	// lifecycle rule does not fit the spec. Snapshots are still taken.
+	ConditionRetentionFailed = "RetentionFailed"
+	// ConditionSnapshotsExpiring means that the bucket's lifecycle rule will soon delete a snapshot
+	// that no newer one replaces.
+	ConditionSnapshotsExpiring = "SnapshotsExpiring"
 )
+
+// ConditionRestoreReady is True if a backup's object store does what a restore needs: it accepts
+// signed links for an Etcd, and conditional writes for a TalosCluster.
+const ConditionRestoreReady = "RestoreReady"
 
 // ConditionRecording is True while a continuous backup records and uploads every change. It is
 // set on an EtcdBackup or a TalosEtcdBackup that has spec.continuous.

@@ -55,6 +55,20 @@ type EtcdBackupSpec struct {
 	// +kubebuilder:validation:Maximum=500
 	Retention int32 `json:"retention,omitempty"`
 
+	// keep retains older snapshots beside the newest ones that retention counts.
+	// By default, it retains none.
+	// +optional
+	Keep KeepPolicy `json:"keep,omitzero"`
+
+	// lifecycleExpirationDays states the age at which a lifecycle rule of the
+	// bucket deletes objects. If it is set, Quorate prunes nothing, and warns
+	// before the rule deletes a snapshot that pruning would keep. Quorate does
+	// not create the rule.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=3660
+	LifecycleExpirationDays int32 `json:"lifecycleExpirationDays,omitempty"`
+
 	// objectStore is where snapshots are stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
@@ -115,7 +129,10 @@ type Backup interface {
 
 // BackupSpec implements Backup.
 func (b *EtcdBackup) BackupSpec() TalosEtcdBackupSpec {
-	return TalosEtcdBackupSpec{ClusterRef: b.Spec.EtcdRef, Schedule: b.Spec.Schedule, Retention: b.Spec.Retention, ObjectStore: b.Spec.ObjectStore, Continuous: b.Spec.Continuous}
+	return TalosEtcdBackupSpec{
+		ClusterRef: b.Spec.EtcdRef, Schedule: b.Spec.Schedule, ObjectStore: b.Spec.ObjectStore, Continuous: b.Spec.Continuous,
+		Retention: b.Spec.Retention, Keep: b.Spec.Keep, LifecycleExpirationDays: b.Spec.LifecycleExpirationDays,
+	}
 }
 
 // BackupStatus implements Backup.

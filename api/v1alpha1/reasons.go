@@ -182,6 +182,16 @@ const (
 	ReasonScheduleUnusable = "ScheduleUnusable"
 	// ReasonDatabaseGrowing is the reason of ConditionScratchSpaceLow.
 	ReasonDatabaseGrowing = "DatabaseGrowing"
+	// ReasonLifecycleRule is the reason of the conditions that follow from spec.lifecycleExpirationDays.
+	ReasonLifecycleRule = "LifecycleRule"
+	// ReasonStoreChecked means that the object store does what a restore needs.
+	ReasonStoreChecked = "ObjectStoreChecked"
+	// ReasonSignedLinkRefused means that no signed link to a snapshot can be made or used.
+	ReasonSignedLinkRefused = "SignedLinkRefused"
+	// ReasonNoConditionalWrites means that the object store cannot exclude a second Talos restore.
+	ReasonNoConditionalWrites = "NoConditionalWrites"
+	// ReasonStoreImmutable means that a Talos restore could not overwrite or delete its marker.
+	ReasonStoreImmutable = "ObjectStoreImmutable"
 	// ReasonChangedInStore and ReasonRemovedFromStore mean that something other than the
 	// controller modified the object store. The corresponding events use the condition type as
 	// their reason.

@@ -51,6 +51,18 @@ type TalosEtcdBackupSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=500
 	Retention int32 `json:"retention,omitempty"`
+	// keep retains older snapshots beside the newest ones that retention counts.
+	// By default, it retains none.
+	// +optional
+	Keep KeepPolicy `json:"keep,omitzero"`
+	// lifecycleExpirationDays states the age at which a lifecycle rule of the
+	// bucket deletes objects. If it is set, Quorate prunes nothing, and warns
+	// before the rule deletes a snapshot that pruning would keep. Quorate does
+	// not create the rule.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=3660
+	LifecycleExpirationDays int32 `json:"lifecycleExpirationDays,omitempty"`
 	// objectStore is where snapshots are stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
@@ -58,6 +70,26 @@ type TalosEtcdBackupSpec struct {
 	// return to any second. It is off by default.
 	// +optional
 	Continuous *ContinuousBackup `json:"continuous,omitempty"`
+}
+
+// KeepPolicy retains the last snapshot of each of the most recent days, weeks
+// and months, in UTC. A period without a snapshot is not counted.
+type KeepPolicy struct {
+	// daily is the number of days.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=300
+	Daily int32 `json:"daily,omitempty"`
+	// weekly is the number of weeks, which begin on Monday.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=300
+	Weekly int32 `json:"weekly,omitempty"`
+	// monthly is the number of months.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=300
+	Monthly int32 `json:"monthly,omitempty"`
 }
 
 // DefaultRegion is the region of an object store that sets none.
@@ -71,6 +103,16 @@ type StoreProvider string
 const (
 	ProviderS3    StoreProvider = "S3"
 	ProviderAzure StoreProvider = "Azure"
+)
+
+// ServerSideEncryption is how an S3 store encrypts the objects that it receives.
+// +kubebuilder:validation:Enum=AES256;"aws:kms"
+type ServerSideEncryption string
+
+// The kinds of server-side encryption.
+const (
+	EncryptionAES256 ServerSideEncryption = "AES256"
+	EncryptionKMS    ServerSideEncryption = "aws:kms"
 )
 
 // ObjectStore is a bucket in an S3-compatible object store, or a container in
@@ -109,6 +151,17 @@ type ObjectStore struct {
 	// endpoint is unset, as for AWS S3.
 	// +optional
 	HostStyle bool `json:"hostStyle,omitempty"`
+	// serverSideEncryption asks an S3 store to encrypt each new object with its
+	// own key (AES256) or with a KMS key (aws:kms). Quorate encrypts snapshots
+	// before the upload in any case.
+	// +optional
+	ServerSideEncryption ServerSideEncryption `json:"serverSideEncryption,omitempty"`
+	// kmsKeyID is the ID, alias or ARN of the KMS key, and implies aws:kms.
+	// Defaults to the store's default KMS key.
+	// +optional
+	// +kubebuilder:validation:MaxLength=2048
+	// +kubebuilder:validation:Pattern=`^[!-~]*$`
+	KMSKeyID string `json:"kmsKeyID,omitempty"`
 	// credentialsRef names a Secret with the keys accessKeyID and
 	// secretAccessKey, and sessionToken for temporary credentials. For Azure,
 	// the keys are accountName and accountKey. Add ca.crt (PEM) if the store's
@@ -139,6 +192,12 @@ type TalosEtcdBackupStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	ObservedBackupRequest string `json:"observedBackupRequest,omitempty"`
+	// probedStore is a fingerprint of the object store and the credentials whose
+	// conditional writes were last tested. The condition RestoreReady has the
+	// result.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	ProbedStore string `json:"probedStore,omitempty"`
 	// snapshots lists the snapshots in the object store, newest first, at most
 	// 500. It is refreshed after each backup and each pruning.
 	// +optional
