@@ -77,7 +77,10 @@ func (lends Lender) Stores(reader client.Reader) func(context.Context, *v1alpha1
 // the API server later.
 func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v1alpha1.Backup) (Options, error) {
 	at := b.BackupSpec().ObjectStore
-	o := Options{Provider: at.Provider, Endpoint: at.Endpoint, HostStyle: at.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
+	o := Options{
+		Provider: at.Provider, Endpoint: at.Endpoint, HostStyle: at.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
+		ServerSideEncryption: at.ServerSideEncryption, KMSKeyID: at.KMSKeyID,
+	}
 	if at.CredentialsRef.Name == "" {
 		if lends == nil {
 			lends = notLent

@@ -71,7 +71,7 @@ func (l Link) Open(ctx context.Context) (io.ReadCloser, error) {
 	}
 	answer, err := client.Do(request)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		err = dial.Fault(failed.Err)
+		return nil, explained{fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(failed.Err)), Cause(unanswered(failed.Err))}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
@@ -79,10 +79,15 @@ func (l Link) Open(ctx context.Context) (io.ReadCloser, error) {
 	if answer.StatusCode != http.StatusOK {
 		_ = answer.Body.Close() // nothing of it is needed
 		kind := ErrRefused
-		if answer.StatusCode >= http.StatusInternalServerError || answer.StatusCode == http.StatusTooManyRequests {
+		if answer.StatusCode >= http.StatusInternalServerError || answer.StatusCode == http.StatusTooManyRequests || answer.StatusCode == http.StatusRequestTimeout {
 			kind = ErrUnreachable
 		}
-		return nil, fmt.Errorf("%w: HTTP status %d", kind, answer.StatusCode)
+		return nil, fmt.Errorf("%w: %w", kind, linkStatus(answer.StatusCode))
 	}
 	return answer.Body, nil
 }
+
+// linkStatus is the HTTP status with which a store refused a link. The body is dropped, because it can repeat the signature.
+type linkStatus int
+
+func (s linkStatus) Error() string { return fmt.Sprintf("HTTP status %d", int(s)) }

@@ -46,6 +46,9 @@ type Options struct {
 	// CA are the certificates in PEM that the store's is signed by; empty for those of
 	// the system.
 	CA []byte
+	// ServerSideEncryption and KMSKeyID are requested for every new object. A key implies aws:kms.
+	ServerSideEncryption v1alpha1.ServerSideEncryption `json:",omitempty"`
+	KMSKeyID             string                        `json:",omitempty"`
 	// Timeout is how long the store may take to answer, and to send the next bytes; 0 is
 	// 30 s. What is sent may take a second more for each 64 KiB.
 	Timeout time.Duration

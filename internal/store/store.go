@@ -25,7 +25,10 @@ var (
 	// ErrUnreachable says that the store did not answer, or not in time. What was asked
 	// for may have been done all the same.
 	ErrUnreachable = errors.New("unreachable")
-	// ErrUnconditional says that the store ignores the condition of a write.
+	// ErrImmutable says that the store refuses to overwrite or delete an object. Such an error also
+	// matches ErrRefused or ErrDenied.
+	ErrImmutable = errors.New("the store refuses to overwrite or delete objects")
+	// ErrUnconditional says that the store ignores, rejects or misjudges the condition of a write.
 	ErrUnconditional = errors.New("the store does not support conditional writes")
 	// ErrSettings says that the settings of a store cannot be used as they are.
 	ErrSettings = errors.New("invalid object store settings")
@@ -76,7 +79,8 @@ type Store interface {
 	// Delete deletes an object; one that is absent is a success.
 	Delete(ctx context.Context, name string) error
 	// Probe asks whether the store holds to the conditions of writes: ErrUnconditional
-	// if not. It writes an object of its own and removes it.
+	// if not. It writes an object of its own and removes it. If that object cannot be overwritten
+	// or deleted, the error is ErrImmutable instead, and the object may stay.
 	Probe(ctx context.Context) error
 	// Place names where the objects are, in the same way for all who reach them: without
 	// the endpoint or the path, which differ with where somebody stands.

@@ -1,0 +1,72 @@
+package store
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// Checker lets a backup find out early whether a restore could use its store.
+type Checker interface {
+	// CheckLink signs a link as a restore does, and opens it. It writes nothing, and passes if the store
+	// responds that the object does not exist. A transient failure is ErrUnreachable. Cause returns the
+	// remedy. No error contains the link.
+	CheckLink(ctx context.Context, name string) error
+	// Fingerprint is a hash of the location, the encryption settings and the Secret's credentials, with
+	// 32 characters. It stays the same when a cloud identity renews its credentials.
+	Fingerprint() string
+}
+
+var (
+	_ Checker = (*bucket)(nil)
+	_ Checker = (*azure)(nil)
+)
+
+// LinkValidity is how long a restore's link is valid. The check uses it too, because a store may limit it.
+const LinkValidity = time.Hour
+
+func (b *bucket) CheckLink(ctx context.Context, name string) error {
+	return checkLink(ctx, b, name, "check that the bucket's policy and any proxy allow presigned URLs, and that the credentials have s3:GetObject, s3:ListBucket and, with a KMS key, kms:Decrypt")
+}
+
+func (a *azure) CheckLink(ctx context.Context, name string) error {
+	return checkLink(ctx, a, name, "check that the storage account and any proxy allow shared access signatures, and the limit of the account's SAS expiration policy")
+}
+
+func checkLink(ctx context.Context, s Store, name, remedy string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	link, err := LinkTo(ctx, s, name, LinkValidity)
+	if err != nil {
+		return err
+	}
+	body, err := link.Open(ctx)
+	status, responded := errors.AsType[linkStatus](err)
+	switch {
+	case err == nil:
+		return body.Close()
+	case !responded:
+		return fmt.Errorf("open a signed link: %w", err)
+	case status == http.StatusNotFound:
+		return nil
+	case errors.Is(err, ErrUnreachable):
+		return explain(ErrUnreachable, "the store responded to a signed link with %w", status)
+	}
+	return explain(ErrRefused, "the store refused a signed link with %w; %s", status, remedy)
+}
+
+func (b *bucket) Fingerprint() string { return b.options.fingerprint(b.Place()) }
+
+func (a *azure) Fingerprint() string { return a.options.fingerprint(a.Place()) }
+
+func (o Options) fingerprint(place string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%t %q", o.HostStyle, []string{
+		place, o.Endpoint, o.Region, string(o.ServerSideEncryption), o.KMSKeyID, o.AccessKeyID, o.SecretAccessKey, o.SessionToken, o.AccountKey,
+	}))
+	return hex.EncodeToString(sum[:16])
+}
