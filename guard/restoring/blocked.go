@@ -41,6 +41,7 @@ const (
 	BlockedOperation        Reason = "OperationUnfinished"
 	BlockedMarker           Reason = "MarkerOfAnotherRestore"
 	BlockedUnconditional    Reason = "StoreIgnoresConditions"
+	BlockedImmutable        Reason = "StoreImmutable"
 	BlockedStoreInCluster   Reason = "StoreInThisCluster"
 )
 
@@ -118,6 +119,8 @@ type Prospect struct {
 	// Unconditional: the store ignores conditional writes; AllowUnconditional: a person
 	// lets that pass.
 	Unconditional, AllowUnconditional bool
+	// Immutable is set if the store refuses to overwrite or delete objects.
+	Immutable bool
 	// StoreAt is where in this very cluster the store seems to run.
 	StoreAt string
 	// Recovery finishes a restore without Kubernetes.
@@ -262,6 +265,14 @@ func (p Prospect) objectStore() []Block {
 	out := blockIf(p.Unconditional && !p.AllowUnconditional && !p.WithoutKubernetes, BlockedUnconditional,
 		"The object store of backup %s ignores conditional writes (as Google Cloud Storage does), so it cannot prevent concurrent restores. "+
 			"Use a store that supports conditional writes, or set allowUnconditionalStore (--allow-unconditional-store) and make sure that no other restore is running.", p.Backup)
+	fromCopy := Recovery{Snapshot: p.Recovery.Snapshot, Target: p.Recovery.Target, Nodes: p.Recovery.Nodes}
+	remedy := "restore from the copy: " + fromCopy.Command()
+	if p.WithoutKubernetes {
+		remedy = "pass the copy as --store."
+	}
+	out = append(out, blockIf(p.Immutable, BlockedImmutable,
+		"The object store refuses to overwrite or delete objects, and a restore must do both with its marker. "+
+			"Use credentials that allow both, or copy all objects under the prefix to another bucket that is not immutable, and %s", remedy)...)
 	return append(out, blockIf(p.StoreAt != "", BlockedStoreInCluster,
 		"The object store of backup %s appears to run in this cluster (%s) and would be unavailable during the restore. "+
 			"Copy the snapshots to a store outside the cluster and restore from there: %s", p.Backup, p.StoreAt, p.Recovery.Command())...)
@@ -324,6 +335,9 @@ type Recovery struct {
 	HostStyle bool
 	// Target is the time or revision to restore, if any. Snapshot is then its base, and may be empty.
 	Target *v1alpha1.RestoreTarget
+	// ServerSideEncryption and KMSKeyID are those of an S3 store, if any.
+	ServerSideEncryption v1alpha1.ServerSideEncryption
+	KMSKeyID             string
 }
 
 // Command is the command line.
@@ -341,6 +355,12 @@ func (r Recovery) Command() string {
 	}
 	if r.Region != "" {
 		args = append(args, "--s3-region", r.Region)
+	}
+	if r.ServerSideEncryption != "" {
+		args = append(args, "--s3-server-side-encryption", string(r.ServerSideEncryption))
+	}
+	if r.KMSKeyID != "" {
+		args = append(args, "--s3-kms-key-id", r.KMSKeyID)
 	}
 	if r.Snapshot != "" || r.Target == nil {
 		args = append(args, "--snapshot", cmp.Or(r.Snapshot, "SNAPSHOT"))

@@ -70,6 +70,8 @@ func (o Options) checkAzure() (*url.URL, error) {
 		problem = "the endpoint must be the URL of the storage account, such as https://ACCOUNT.blob.core.windows.net, without credentials"
 	case o.Bucket == "":
 		problem = "no container is set"
+	case o.ServerSideEncryption != "":
+		problem = "serverSideEncryption and kmsKeyID are only for S3; remove them, and configure encryption on the Azure storage account"
 	case strings.Contains(o.Prefix, `\`):
 		problem = "the prefix contains a backslash, which Azure would store as a slash"
 	case strings.Contains(o.folder(), "./"):

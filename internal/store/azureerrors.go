@@ -39,6 +39,8 @@ func (a *azure) classify(err error) error {
 		return fmt.Errorf("%w (%s)", ErrNotFound, code)
 	case code == bloberror.BlobAlreadyExists, code == bloberror.ConditionNotMet:
 		return fmt.Errorf("%w (%s)", errCondition, code)
+	case code == bloberror.BlobImmutableDueToPolicy, code == "BlobImmutableDueToLegalHold":
+		return immutable{explain(ErrRefused, "the store responded with %s; an immutability policy or a legal hold protects the blob", text)}
 	case code == bloberror.InvalidBlockList:
 		return fmt.Errorf("%w: another writer replaced the object (%s)", ErrChanged, code)
 	case code == bloberror.InvalidResourceName, code == bloberror.OutOfRangeInput:

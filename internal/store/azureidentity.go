@@ -93,14 +93,16 @@ func (w workloadIdentity) GetToken(ctx context.Context, o policy.TokenRequestOpt
 // clockSkew is by how much Azure allows a client's clock to differ from its own.
 const clockSkew = 15 * time.Minute
 
-// link signs a SAS that can read one blob. It has no start time, and its end allows for clockSkew.
+// link signs a SAS that can read one blob. Its start and its end allow for clockSkew. An account that enforces
+// a SAS expiration policy denies a SAS without a start time.
 func (a *azure) link(ctx context.Context, name string, valid time.Duration) (Link, error) {
 	if err := checkName(name); err != nil {
 		return Link{}, err
 	}
+	now := time.Now().UTC()
 	values := sas.BlobSignatureValues{
 		ContainerName: a.options.Bucket, BlobName: a.prefix + name,
-		Permissions: (&sas.BlobPermissions{Read: true}).String(), ExpiryTime: time.Now().UTC().Add(valid + clockSkew),
+		Permissions: (&sas.BlobPermissions{Read: true}).String(), StartTime: now.Add(-clockSkew), ExpiryTime: now.Add(valid + clockSkew),
 	}
 	if strings.HasPrefix(a.options.Endpoint, "https:") {
 		values.Protocol = sas.ProtocolHTTPS
@@ -118,7 +120,7 @@ func (a *azure) sign(ctx context.Context, values sas.BlobSignatureValues) (sas.Q
 		return values.SignWithSharedKey(a.key)
 	}
 	key, err := a.account.GetUserDelegationCredential(ctx, service.KeyInfo{
-		Start: new(time.Now().UTC().Add(-clockSkew).Format(sas.TimeFormat)), Expiry: new(values.ExpiryTime.Format(sas.TimeFormat)),
+		Start: new(values.StartTime.Format(sas.TimeFormat)), Expiry: new(values.ExpiryTime.Format(sas.TimeFormat)),
 	}, nil)
 	if err != nil {
 		return sas.QueryParameters{}, fmt.Errorf("get a user delegation key: %w", a.classify(err))

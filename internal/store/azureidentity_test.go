@@ -155,13 +155,13 @@ func TestWorkloadIdentity(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := u.Query()
-	if u.Path != "/backups/prod/a" || q.Get("sp") != "r" || q.Get("sr") != "b" || q.Get("spr") != "https" || q.Get("skoid") != "object" || q.Get("sig") == "" || q.Has("st") || len(link.CA) == 0 {
+	if u.Path != "/backups/prod/a" || q.Get("sp") != "r" || q.Get("sr") != "b" || q.Get("spr") != "https" || q.Get("skoid") != "object" || q.Get("sig") == "" || len(link.CA) == 0 {
 		t.Errorf("the link is %s", link.URL)
 	}
 	if end := link.Expires.Format(time.RFC3339Nano); end != q.Get("se") {
 		t.Errorf("the link expires at %s, and its SAS at %s", end, q.Get("se"))
 	}
-	for name, want := range map[string]time.Duration{"skt": -15 * time.Minute, "ske": 75 * time.Minute, "se": 75 * time.Minute} {
+	for name, want := range map[string]time.Duration{"st": -15 * time.Minute, "skt": -15 * time.Minute, "ske": 75 * time.Minute, "se": 75 * time.Minute} {
 		if at, err := time.Parse(time.RFC3339, q.Get(name)); err != nil || (time.Until(at)-want).Abs() > time.Minute {
 			t.Errorf("%s is %s, want %s from now", name, q.Get(name), want)
 		}

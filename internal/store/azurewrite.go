@@ -24,9 +24,10 @@ const metaWriter = "quorateput"
 // Put sends a short object at once, and a long one in blocks. It does without the SDK's uploader,
 // which allocates a whole block for every object, and leaves the blocks of a failed upload behind.
 func (a *azure) Put(ctx context.Context, name string, r io.Reader) (Info, error) {
-	if err := checkName(name); err != nil {
-		return Info{}, err
-	}
+	return putRepeatably(ctx, a, name, r, a.put)
+}
+
+func (a *azure) put(ctx context.Context, name string, r io.Reader) (Info, error) {
 	part, end, err := firstPart(r)
 	info := Info{Name: name, Size: int64(len(part))}
 	switch {
@@ -39,10 +40,7 @@ func (a *azure) Put(ctx context.Context, name string, r io.Reader) (Info, error)
 			u.discard(ctx)
 		}
 	}
-	if err != nil {
-		return Info{}, fmt.Errorf("put object %s: %w", name, err)
-	}
-	return info, nil
+	return info, err
 }
 
 func checksumOf(data []byte) blob.TransferValidationType {
@@ -117,7 +115,7 @@ func (a *azure) delete(ctx context.Context, name string, condition *blob.AccessC
 	}
 	_, err := a.blob(name).Delete(ctx, &blob.DeleteOptions{AccessConditions: condition})
 	if err = a.classify(err); err != nil && !errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("delete object %s: %w", name, err)
+		return fmt.Errorf("delete object %s: %w", name, markUndeletable(ctx, a, name, err))
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ var (
 )
 
 // LinkValidity is how long a restore's link is valid. The check uses it too, because a store may limit it.
-const LinkValidity = time.Hour
+const LinkValidity = 2 * time.Hour
 
 func (b *bucket) CheckLink(ctx context.Context, name string) error {
 	return checkLink(ctx, b, name, "check that the bucket's policy and any proxy allow presigned URLs, and that the credentials have s3:GetObject, s3:ListBucket and, with a KMS key, kms:Decrypt")

@@ -1,11 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -16,27 +18,45 @@ const probePrefix = "quorate-probe-"
 // probeCleanupTimeout bounds the deletion of the object, which also follows an interrupted probe.
 const probeCleanupTimeout = 5 * time.Second
 
-// probe finds out whether conditions hold: the second of two creations must fail, and so
-// must a replacement by a version that is gone.
+// probe finds out whether a store can keep a restore's marker: conditions must hold, and the object must be replaceable
+// and deletable. Stores reject a condition with many different errors, so the same write without a condition decides.
 func probe(ctx context.Context, s Store) (err error) {
 	name := probePrefix + nonce()
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeCleanupTimeout)
 		defer cancel()
-		if gone := s.Delete(ctx, name); err == nil && gone != nil {
-			err = fmt.Errorf("clean up after probing for conditional writes: %w", gone)
+		if gone := s.Delete(ctx, name); gone != nil && (err == nil || errors.Is(err, ErrUnconditional)) {
+			err = probeFailure("clean up after probing for conditional writes", gone)
 		}
 	}()
+	const action = "probe for conditional writes"
+	err = checkConditions(ctx, s, name)
+	switch {
+	case err == nil, errors.Is(err, ErrUnconditional):
+		return err
+	case !isRefusal(err) && !errors.Is(err, ErrExists) && !errors.Is(err, ErrChanged):
+		return probeFailure(action, err)
+	}
+	for _, content := range []string{"created", "overwritten"} {
+		if _, err := s.Put(ctx, name, strings.NewReader(content)); err != nil {
+			return probeFailure(action, err)
+		}
+	}
+	return fmt.Errorf("%w: it rejected a write whose condition was met (%s)", ErrUnconditional, cmp.Or(Cause(err), errCondition.Error()))
+}
+
+// checkConditions requires that the second of two creations fails, and also a replacement of a version that is gone.
+func checkConditions(ctx context.Context, s Store, name string) error {
 	stale, err := s.Create(ctx, name, []byte("first"))
 	if err != nil {
-		return fmt.Errorf("probe for conditional writes: %w", err)
+		return err
 	}
 	_, err = s.Create(ctx, name, []byte("again"))
 	if err := held(err, ErrExists, "overwrote an existing object"); err != nil {
 		return err
 	}
 	if _, err := s.Replace(ctx, name, []byte("second"), stale); err != nil {
-		return fmt.Errorf("probe for conditional writes: %w", err)
+		return err
 	}
 	_, err = s.Replace(ctx, name, []byte("third"), stale)
 	return held(err, ErrChanged, "accepted a write for an outdated version")
@@ -49,7 +69,14 @@ func held(err, want error, otherwise string) error {
 	case errors.Is(err, want):
 		return nil
 	}
-	return fmt.Errorf("probe for conditional writes: %w", err)
+	return err
+}
+
+func probeFailure(action string, err error) error {
+	if errors.Is(err, ErrImmutable) {
+		action = ErrImmutable.Error()
+	}
+	return fmt.Errorf("%s: %w", action, err)
 }
 
 func nonce() string {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -76,6 +77,8 @@ type bucket struct {
 	bucket  string
 	prefix  string // ends in a slash unless it is empty
 	options Options
+	// isUnconditional is set if the last probe failed with ErrUnconditional.
+	isUnconditional atomic.Bool
 }
 
 // New makes a store of a bucket or a container, and asks it nothing yet. It fails with ErrSettings.
@@ -125,6 +128,9 @@ func (o Options) withDefaults() Options {
 	if o.Region == "" {
 		o.Region = v1alpha1.DefaultRegion
 	}
+	if o.ServerSideEncryption == "" && o.KMSKeyID != "" {
+		o.ServerSideEncryption = v1alpha1.EncryptionKMS
+	}
 	if o.Timeout == 0 {
 		o.Timeout = defaultTimeout
 	}
@@ -151,6 +157,10 @@ func (o Options) check() error {
 		return fmt.Errorf("%w: no bucket is set", ErrSettings)
 	case !o.CloudIdentity && (o.AccessKeyID == "" || o.SecretAccessKey == ""):
 		return fmt.Errorf("%w: access key ID or secret access key is empty", ErrSettings)
+	case o.ServerSideEncryption != "" && o.ServerSideEncryption != v1alpha1.EncryptionAES256 && o.ServerSideEncryption != v1alpha1.EncryptionKMS:
+		return fmt.Errorf("%w: serverSideEncryption must be AES256 or aws:kms, not %q", ErrSettings, o.ServerSideEncryption)
+	case o.ServerSideEncryption == v1alpha1.EncryptionAES256 && o.KMSKeyID != "":
+		return fmt.Errorf("%w: kmsKeyID cannot be used with AES256; remove kmsKeyID, or set serverSideEncryption to aws:kms", ErrSettings)
 	case o.Endpoint == "":
 		return nil
 	}
@@ -197,14 +207,12 @@ func (b *bucket) key(name string) *string { return aws.String(b.prefix + name) }
 
 func (b *bucket) Place() string { return "s3://" + b.bucket + "/" + b.prefix }
 
-func (b *bucket) Probe(ctx context.Context) error { return probe(ctx, b) }
-
 // metaPut names the metadata by which a writer knows its own object again, after an
 // answer was lost.
 const metaPut = "quorate-put"
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
-	return b.delete(ctx, name, nil)
+	return markUndeletable(ctx, b, name, b.delete(ctx, name, nil))
 }
 
 func (b *bucket) delete(ctx context.Context, name string, match *string) error {

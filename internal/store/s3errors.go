@@ -12,12 +12,14 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // Codes of the protocol on which something depends.
 const (
 	codeConflict       = "ConditionalRequestConflict" // another conditional write is under way
+	codeDenied         = "AccessDenied"
 	codeNoBucket       = "NoSuchBucket"
 	codeNotImplemented = "NotImplemented"
 )
@@ -38,6 +40,27 @@ var outOfDate = []string{"ExpiredToken", "InvalidToken", "TokenRefreshRequired"}
 // errCondition says that a write was refused on its condition; what it means depends on
 // the condition.
 var errCondition = errors.New("precondition failed")
+
+// errConflict is errCondition while another conditional write is in progress.
+var errConflict = fmt.Errorf("%w", errCondition)
+
+// classifyWrite is classify for a request that creates an object. A denial by a policy does not say what the policy requires.
+func (b *bucket) classifyWrite(err error) error {
+	said, ok := errors.AsType[smithy.APIError](err)
+	err = b.classify(err)
+	if !ok || said.ErrorCode() != codeDenied || !errors.Is(err, ErrDenied) {
+		return err
+	}
+	hint := "if the bucket requires server-side encryption, set spec.objectStore.serverSideEncryption (--s3-server-side-encryption)"
+	switch b.options.ServerSideEncryption {
+	case v1alpha1.EncryptionAES256:
+		hint = "if the bucket requires a KMS key, set spec.objectStore.serverSideEncryption (--s3-server-side-encryption) to aws:kms"
+	case v1alpha1.EncryptionKMS:
+		hint = "check that the bucket allows the KMS key, and that the credentials have kms:GenerateDataKey and kms:Decrypt"
+	}
+	err = fmt.Errorf("%w; %s", err, hint)
+	return explained{err, err.Error()}
+}
 
 // classify says what an error is to a caller, and keeps it.
 func (b *bucket) classify(err error) error {
@@ -108,9 +131,11 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 		return fmt.Errorf("%w (%s)", ErrNotFound, text)
 	case status == http.StatusNotFound:
 		return explain(ErrSettings, "the store responded with HTTP %d %s", status, text)
-	case status == http.StatusPreconditionFailed || code == codeConflict:
+	case code == codeConflict:
+		return fmt.Errorf("%w (%s)", errConflict, text)
+	case status == http.StatusPreconditionFailed:
 		return fmt.Errorf("%w (%s)", errCondition, text)
-	case code == codeNotImplemented:
+	case code == codeNotImplemented || status == http.StatusNotImplemented:
 		return explain(ErrRefused, "the store does not implement this request: %w", dial.Fault(said))
 	case status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
 		return explain(ErrUnreachable, "the store responded with HTTP %d %s", status, text)

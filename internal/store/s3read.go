@@ -21,11 +21,11 @@ func (b *bucket) Stat(ctx context.Context, name string) (Info, error) {
 	return info, nil
 }
 
-// stat answers who put the object, too. A HEAD has no room for the reason of a refusal: it
+// stat also returns the object's metadata. A HEAD has no room for the reason of a refusal: it
 // is asked for in another way.
-func (b *bucket) stat(ctx context.Context, name string) (Info, string, error) {
+func (b *bucket) stat(ctx context.Context, name string) (Info, map[string]string, error) {
 	if err := checkName(name); err != nil {
-		return Info{}, "", err
+		return Info{}, nil, err
 	}
 	out, err := b.api.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.bucket, Key: b.key(name)})
 	status := statusOf(err)
@@ -36,9 +36,9 @@ func (b *bucket) stat(ctx context.Context, name string) (Info, string, error) {
 		}
 	}
 	if err != nil {
-		return Info{}, "", err
+		return Info{}, nil, err
 	}
-	return infoOf(name, out.ContentLength, out.LastModified, out.ETag), out.Metadata[metaPut], nil
+	return infoOf(name, out.ContentLength, out.LastModified, out.ETag), out.Metadata, nil
 }
 
 func infoOf(name string, size *int64, at *time.Time, tag *string) Info {
@@ -73,12 +73,18 @@ func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, Info, err
 		return nil, Info{}, errors.Join(fmt.Errorf("get object %s: %w", name, errNoLength), out.Body.Close())
 	}
 	info := infoOf(name, out.ContentLength, out.LastModified, out.ETag)
+	// The ETag is compared here, because stores ignore, reject or misjudge If-Match.
 	rest := func(offset int64) (io.ReadCloser, int64, error) {
 		out, err := b.api.GetObject(ctx, &s3.GetObjectInput{
-			Bucket: &b.bucket, Key: b.key(name), Range: aws.String(fmt.Sprintf("bytes=%d-", offset)), IfMatch: aws.String(string(info.Version)),
+			Bucket: &b.bucket, Key: b.key(name), Range: aws.String(fmt.Sprintf("bytes=%d-", offset)),
 		}, b.objects)
-		if err != nil {
+		switch {
+		case statusOf(err) == http.StatusRequestedRangeNotSatisfiable:
+			return nil, 0, errCondition
+		case err != nil:
 			return nil, 0, b.classify(err)
+		case Version(aws.ToString(out.ETag)).unquoted() != info.Version.unquoted():
+			return nil, 0, errors.Join(errCondition, out.Body.Close())
 		}
 		return out.Body, aws.ToInt64(out.ContentLength), nil
 	}

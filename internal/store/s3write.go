@@ -28,14 +28,7 @@ const (
 // which needs three times the memory, masks the first error, and reports a completed upload as
 // failed if the reply is lost.
 func (b *bucket) Put(ctx context.Context, name string, r io.Reader) (Info, error) {
-	if err := checkName(name); err != nil {
-		return Info{}, err
-	}
-	info, err := b.put(ctx, name, r)
-	if err != nil {
-		return Info{}, fmt.Errorf("put object %s: %w", name, err)
-	}
-	return info, nil
+	return putRepeatably(ctx, b, name, r, b.put)
 }
 
 func (b *bucket) put(ctx context.Context, name string, r io.Reader) (Info, error) {
@@ -44,14 +37,45 @@ func (b *bucket) put(ctx context.Context, name string, r io.Reader) (Info, error
 	case err != nil:
 		return Info{}, err
 	case end:
-		out, err := b.api.PutObject(ctx, &s3.PutObjectInput{Bucket: &b.bucket, Key: b.key(name), Body: bytes.NewReader(part), ContentMD5: contentMD5(part)})
-		if err != nil {
-			return Info{}, b.classify(err)
-		}
-		return Info{Name: name, Size: int64(len(part)), Version: Version(aws.ToString(out.ETag))}, nil
+		info := Info{Name: name, Size: int64(len(part))}
+		err := orIfAbsent(func(ifNoneMatch *string) (err error) {
+			info.Version, err = b.putObject(ctx, name, part, s3.PutObjectInput{IfNoneMatch: ifNoneMatch})
+			return err
+		})
+		return info, err
 	}
 	u := &upload{bucket: b, name: name, nonce: nonce(), buffer: part}
 	return u.run(ctx, r)
+}
+
+// putObject writes an object in one request, with the condition and the metadata of in.
+func (b *bucket) putObject(ctx context.Context, name string, data []byte, in s3.PutObjectInput) (Version, error) {
+	in.Bucket, in.Key, in.Body, in.ContentMD5 = &b.bucket, b.key(name), bytes.NewReader(data), contentMD5(data)
+	in.ServerSideEncryption, in.SSEKMSKeyId = types.ServerSideEncryption(b.options.ServerSideEncryption), b.kmsKeyID()
+	out, err := b.api.PutObject(ctx, &in)
+	if err != nil {
+		return "", b.classifyWrite(err)
+	}
+	return Version(aws.ToString(out.ETag)), nil
+}
+
+func (b *bucket) kmsKeyID() *string {
+	if b.options.KMSKeyID == "" {
+		return nil
+	}
+	return &b.options.KMSKeyID
+}
+
+// orIfAbsent repeats a denied write with If-None-Match. A policy on AWS forbids overwriting by requiring that header.
+func orIfAbsent(write func(ifNoneMatch *string) error) error {
+	denial := write(nil)
+	if _, hasNoIdentity := errors.AsType[noIdentity](denial); hasNoIdentity || !errors.Is(denial, ErrDenied) {
+		return denial
+	}
+	if err := write(aws.String("*")); !isRefusal(err) && !errors.Is(err, errCondition) {
+		return err
+	}
+	return denial
 }
 
 // contentMD5 is sent with all content, since a bucket with Object Lock takes none without a sum.
@@ -104,9 +128,10 @@ func (u *upload) run(ctx context.Context, r io.Reader) (info Info, err error) {
 	b := u.bucket
 	out, err := b.api.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{
 		Bucket: &b.bucket, Key: b.key(u.name), Metadata: map[string]string{metaPut: u.nonce},
+		ServerSideEncryption: types.ServerSideEncryption(b.options.ServerSideEncryption), SSEKMSKeyId: b.kmsKeyID(),
 	})
 	if err != nil {
-		return Info{}, fmt.Errorf("start the upload: %w", b.classify(err))
+		return Info{}, fmt.Errorf("start the upload: %w", b.classifyWrite(err))
 	}
 	u.id = out.UploadId
 	if err := u.send(ctx, r); err != nil {
@@ -148,17 +173,20 @@ func (u *upload) part(ctx context.Context, content []byte) error {
 // complete makes the object visible. If the answer is lost, the object says who put it.
 func (u *upload) complete(ctx context.Context) (Info, error) {
 	b := u.bucket
-	_, err := b.api.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
-		Bucket: &b.bucket, Key: b.key(u.name), UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
+	err := orIfAbsent(func(ifNoneMatch *string) error {
+		_, err := b.api.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
+			Bucket: &b.bucket, Key: b.key(u.name), UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}, IfNoneMatch: ifNoneMatch,
+		})
+		return b.classify(err)
 	})
-	info, by, seen := b.stat(ctx, u.name)
-	if seen == nil && by == u.nonce {
+	info, metadata, seen := b.stat(ctx, u.name)
+	if seen == nil && metadata[metaPut] == u.nonce {
 		return info, nil
 	}
 	if err == nil {
 		return Info{}, fmt.Errorf("complete the upload: the uploaded object is missing: %w", seenError(seen))
 	}
-	return Info{}, errors.Join(fmt.Errorf("complete the upload: %w", b.classify(err)), u.abort(ctx))
+	return Info{}, errors.Join(fmt.Errorf("complete the upload: %w", err), u.abort(ctx))
 }
 
 func seenError(err error) error {

@@ -57,7 +57,8 @@ type Store interface {
 	// Put stores what the reader gives, however long, in bounded memory, and replaces
 	// what was there. Nothing is visible before it is whole; if the reader or the store
 	// fails, nothing is left of it. Of two calls that overlap for one name, one may fail
-	// with ErrChanged.
+	// with ErrChanged. If the store refuses to overwrite, Put succeeds for equal content, and
+	// otherwise fails with ErrImmutable.
 	Put(ctx context.Context, name string, r io.Reader) (Info, error)
 	// Create stores a small object of a name that is free; else ErrExists. After
 	// ErrUnreachable it may exist.
@@ -81,6 +82,9 @@ type Store interface {
 	// Probe asks whether the store holds to the conditions of writes: ErrUnconditional
 	// if not. It writes an object of its own and removes it. If that object cannot be overwritten
 	// or deleted, the error is ErrImmutable instead, and the object may stay.
+	//
+	// A caller that goes on after ErrUnconditional accepts that conditions are not atomic for the objects
+	// that it then creates through this value, whoever replaces them. No other write drops its condition.
 	Probe(ctx context.Context) error
 	// Place names where the objects are, in the same way for all who reach them: without
 	// the endpoint or the path, which differ with where somebody stands.

@@ -69,7 +69,8 @@ func newTalosOfflineCommand(version string) *cobra.Command {
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
 	}
-	o.addFlags(cmd, "bundle", "store", "s3-endpoint", "s3-host-style", "s3-region", "s3-ca", "azure-endpoint", "azure-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned")
+	o.addFlags(cmd, "bundle", "store", "s3-endpoint", "s3-host-style", "s3-region", "s3-ca", "s3-server-side-encryption", "s3-kms-key-id",
+		"azure-endpoint", "azure-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned")
 	cmd.Flag("snapshot").Usage = "Name of the snapshot to restore or, with a --to flag, to start from. Not needed to resume a restore."
 	return cmd
 }
@@ -79,6 +80,8 @@ type recoverOptions struct {
 	bundle, store          string
 	endpoint, region, ca   string
 	azureEndpoint, azureCA string
+	encryption             v1alpha1.ServerSideEncryption
+	kmsKeyID               string
 	nodes, without         []string
 	adoptMarker, hostStyle bool
 }
@@ -90,6 +93,8 @@ func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.hostStyle, "s3-host-style", false, "Use virtual-hosted-style URLs with --s3-endpoint instead of path-style URLs.")
 	flags.StringVar(&o.region, "s3-region", v1alpha1.DefaultRegion, "Region of the object store.")
 	flags.StringVar(&o.ca, "s3-ca", "", "Path to the CA bundle of the object store. Defaults to the system's trusted CAs.")
+	flags.StringVar((*string)(&o.encryption), "s3-server-side-encryption", "", "Server-side encryption to request for new objects: AES256 or aws:kms.")
+	flags.StringVar(&o.kmsKeyID, "s3-kms-key-id", "", "ID, alias or ARN of the KMS key for new objects. Implies --s3-server-side-encryption aws:kms.")
 	flags.StringVar(&o.azureEndpoint, "azure-endpoint", "", "URL of the Azure storage account, such as https://ACCOUNT.blob.core.windows.net. Required for an Azure store.")
 	flags.StringVar(&o.azureCA, "azure-ca", "", "Path to the CA bundle of --azure-endpoint. Defaults to the system's trusted CAs.")
 	flags.StringArrayVar(&o.without, "without", nil, "Name or endpoint of a control plane node to exclude from the restore. The node must stay powered off until it is wiped. Can be repeated.")
@@ -144,6 +149,7 @@ func (o *recoverOptions) open() (store.Store, error) {
 		return folderAt(o.store)
 	}
 	options := store.Options{Provider: at.Provider, Endpoint: at.Endpoint, HostStyle: o.hostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
+		ServerSideEncryption: o.encryption, KMSKeyID: o.kmsKeyID,
 		AccessKeyID: os.Getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: os.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: os.Getenv("AWS_SESSION_TOKEN")}
 	caFile := o.ca
 	if at.Provider == v1alpha1.ProviderAzure {
@@ -207,7 +213,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 	nodes := &restore.Talos{Bundle: secrets.Bundle}
 	r = &offline.Recovery{
 		Store: at, At: o.at(), Key: secrets.Key, Authorities: secrets.Authorities,
-		Offline: restoring.Recovery{Store: o.store, Endpoint: cmp.Or(o.azureEndpoint, o.endpoint), Region: o.region, HostStyle: o.hostStyle},
+		Offline: restoring.Recovery{Store: o.store, Endpoint: cmp.Or(o.azureEndpoint, o.endpoint), Region: o.region, HostStyle: o.hostStyle, ServerSideEncryption: o.encryption, KMSKeyID: o.kmsKeyID},
 		Nodes:   nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Target: said.target, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
 		WriteStopDeadlineSeconds: int32(said.writeStopDeadline.Seconds()),

@@ -163,7 +163,7 @@ func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
 	for line, own := range map[string]string{
 		"etcd orders":   "backup recover-quorum without override follow" + shared + connection,
 		"talos":         "cluster backup override follow allow-unsigned allow-unconditional-store installation" + shared + connection,
-		"talos-offline": "bundle store s3-endpoint s3-host-style s3-region s3-ca azure-endpoint azure-ca node-endpoint without adopt-marker allow-unsigned" + shared,
+		"talos-offline": "bundle store s3-endpoint s3-host-style s3-region s3-ca s3-server-side-encryption s3-kms-key-id azure-endpoint azure-ca node-endpoint without adopt-marker allow-unsigned" + shared,
 	} {
 		cmd, _, err := parent.Find(strings.Fields(line))
 		check(t, err)

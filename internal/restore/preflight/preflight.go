@@ -260,13 +260,14 @@ func authoritiesOf(f snapshot.Fingerprints) restoring.Authorities {
 	return restoring.Authorities{Etcd: f.Etcd, Kubernetes: f.K8s, OS: f.OS}
 }
 
-// probeStore writes and deletes one small object.
+// probeStore writes and deletes one small object. The marker must be created through the same Store, which remembers the result.
 func (f *Facts) probeStore(ctx context.Context, s Sources) error {
 	if s.StoreErr != nil {
 		return s.StoreErr
 	}
 	err := s.Store.Probe(ctx)
-	if f.prospect.Unconditional = errors.Is(err, store.ErrUnconditional); f.prospect.Unconditional {
+	f.prospect.Unconditional, f.prospect.Immutable = errors.Is(err, store.ErrUnconditional), errors.Is(err, store.ErrImmutable)
+	if f.prospect.Unconditional || f.prospect.Immutable {
 		return nil
 	}
 	return err
@@ -333,6 +334,7 @@ func (f *Facts) locateStore(ctx context.Context, s Sources) error {
 func RecoveryOf(b *v1alpha1.TalosEtcdBackup, snapshot string, machines []v1alpha1.TalosMachine) restoring.Recovery {
 	s := b.Spec.ObjectStore
 	r := restoring.Recovery{Store: store.Location(s), Endpoint: s.Endpoint, HostStyle: s.HostStyle, Region: s.Region, Snapshot: snapshot}
+	r.ServerSideEncryption, r.KMSKeyID = s.ServerSideEncryption, s.KMSKeyID
 	for _, m := range controlplane.Among(machines) {
 		r.Nodes = append(r.Nodes, controlplane.Address(m))
 	}

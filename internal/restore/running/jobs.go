@@ -161,7 +161,7 @@ func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, at stor
 	job := &Job{
 		Nodes: w.Nodes, Etcd: w.Etcd, Store: w.Store, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
 		Log: j.o.Log.WithValues("cluster", cluster.String()), Limits: j.o.Limits, Here: Here(m.Nodes, j.o.NodeName),
-		Offline: restoring.Recovery{Store: location, Endpoint: at.Endpoint, Region: at.Region, HostStyle: at.HostStyle},
+		Offline: restoring.Recovery{Store: location, Endpoint: at.Endpoint, Region: at.Region, HostStyle: at.HostStyle, ServerSideEncryption: at.ServerSideEncryption, KMSKeyID: at.KMSKeyID},
 		Report:  func(p Progress) { j.report(cluster, p) },
 	}
 	if w.Members != nil {
