@@ -127,3 +127,24 @@ func TestRecoveryCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestImmutableStoreBlocksEveryRestore(t *testing.T) {
+	const problem = "The object store refuses to overwrite or delete objects, and a restore must do both with its marker. " +
+		"Use credentials that allow both, or copy all objects under the prefix to another bucket that is not immutable, and "
+	for isOffline, remedy := range map[bool]string{
+		false: "restore from the copy: quorate restore talos-offline --bundle BUNDLE.yaml --store s3://BUCKET/PREFIX --snapshot s --node-endpoint 192.0.2.1",
+		true:  "pass the copy as --store.",
+	} {
+		p := Prospect{Immutable: true, AllowUnconditional: true, WithoutKubernetes: isOffline, Recovery: Recovery{Store: "s3://locked", Snapshot: "s", Nodes: []string{"192.0.2.1"}}}
+		if got := p.objectStore(); len(got) != 1 || got[0] != (Block{BlockedImmutable, problem + remedy}) {
+			t.Errorf("got %v", got)
+		}
+	}
+}
+
+func TestCommandRequestsEncryption(t *testing.T) {
+	const want = "quorate restore talos-offline --bundle BUNDLE.yaml --store s3://b --s3-server-side-encryption aws:kms --s3-kms-key-id alias/k --snapshot SNAPSHOT --node-endpoint ADDRESS"
+	if got := (Recovery{Store: "s3://b", ServerSideEncryption: "aws:kms", KMSKeyID: "alias/k"}).Command(); got != want {
+		t.Errorf("got %s", got)
+	}
+}

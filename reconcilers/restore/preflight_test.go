@@ -61,6 +61,7 @@ func TestSameBlockers(t *testing.T) {
 			b.worker.inspection.Backups[0].Spec.Endpoint = "http://objects.storage.svc"
 		}, "", all},
 		{"store without conditional writes", func(b *bench) { b.order.Store = unconditional{b.at} }, restoring.BlockedUnconditional, both},
+		{"immutable store", func(b *bench) { b.order.Store = immutable{b.at} }, restoring.BlockedImmutable, all},
 		{"backup of another cluster", func(b *bench) {
 			b.order.Backup.Spec.ClusterRef.Name, b.worker.inspection.Backups[0].Spec.Cluster = "wharf", "wharf"
 		}, restoring.BlockedOtherCluster, both},

@@ -310,3 +310,8 @@ func (l *lossy) Create(ctx context.Context, name string, data []byte) (store.Ver
 	}
 	return "", store.ErrUnreachable
 }
+
+// immutable overwrites and deletes nothing.
+type immutable struct{ store.Store }
+
+func (immutable) Probe(context.Context) error { return store.ErrImmutable }

@@ -134,7 +134,7 @@ func (a Archive) merge(ctx context.Context, r Parts, now func() time.Time) (snap
 			}
 			defer func() { _ = f.Erase() }() // The next Spill removes what is left.
 		}
-		taking := stored.Taking{Store: a.Store, Key: a.Key, Inspector: inspected(f.Inspection), Now: now, MayReplace: func(ctx context.Context) error {
+		taking := stored.Taking{Store: a.Store, Key: a.Key, Inspector: inspected(f.Inspection), Now: now, Origin: r.Signature, MayReplace: func(ctx context.Context) error {
 			current, err := a.readMeta(ctx, r.Name)
 			if err == nil && !bytes.Equal(current, seen) {
 				err = errOvertaken
@@ -144,6 +144,9 @@ func (a Archive) merge(ctx context.Context, r Parts, now func() time.Time) (snap
 		m = r.Meta()
 		m.KeyFingerprint = a.Key.Fingerprint()
 		_, err = taking.StoreFile(ctx, m, f.Path)
+		if errors.Is(err, store.ErrImmutable) && errors.Is(taking.MayReplace(ctx), errOvertaken) {
+			continue
+		}
 		if err != nil && !errors.Is(err, errOvertaken) && !errors.Is(err, snapshot.ErrDamaged) && !errors.Is(err, store.ErrChanged) {
 			return snapshot.Meta{}, err
 		}

@@ -43,6 +43,9 @@ type Taking struct {
 	// MayReplace, if it is set, takes the place of the check that the name is unused. It is called at the end
 	// of the upload, and abandons that with an error.
 	MayReplace func(context.Context) error
+	// Origin, if it is set, identifies what the snapshot was built from. If the store refuses to overwrite the object
+	// of an earlier attempt with the same Origin, that object is used. Two builds have equal data, but not equal bytes.
+	Origin string
 }
 
 // Take stores a snapshot of the first source whose snapshot is shown to be of now, reads it
@@ -77,11 +80,8 @@ func (t Taking) fresh(ctx context.Context, meta snapshot.Meta, s Source, quorum 
 		meta.EtcdClusterID = string(etcd.FormatID(quorum.ClusterID))
 	}
 	meta.Quorum = &snapshot.Quorum{Answered: true, Revision: quorum.Revision}
-	meta, err := t.transfer(ctx, meta, s)
+	meta, err := t.transfer(ctx, meta, s, func(found snapshot.Meta) error { return quorum.doubt(found, lastOf(t.Earlier, found.EtcdClusterID)) })
 	if err != nil {
-		return meta, err
-	}
-	if err := quorum.doubt(meta, lastOf(t.Earlier, meta.EtcdClusterID)); err != nil {
 		return meta, err
 	}
 	return t.describe(ctx, meta)
@@ -95,7 +95,7 @@ func (t Taking) lone(ctx context.Context, meta snapshot.Meta, s Source) (snapsho
 
 // store uploads and verifies a snapshot without asking whether it is current.
 func (t Taking) store(ctx context.Context, meta snapshot.Meta, s Source) (snapshot.Meta, error) {
-	meta, err := t.transfer(ctx, meta, s)
+	meta, err := t.transfer(ctx, meta, s, nil)
 	if err != nil {
 		return meta, err
 	}
@@ -105,7 +105,7 @@ func (t Taking) store(ctx context.Context, meta snapshot.Meta, s Source) (snapsh
 // transfer stores and verifies a source's snapshot, and adds what it contains to meta. The snapshot goes to
 // the local disk first, because etcd's database grows for as long as a snapshot is being read. The worker inspects
 // that file during the upload, so the download only has to show that the store returns the same bytes.
-func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source) (_ snapshot.Meta, err error) {
+func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source, accept func(snapshot.Meta) error) (_ snapshot.Meta, err error) {
 	path, erase, err := snapshot.Spill(ctx, t.Scratch, s.size, func(w io.Writer) error { return s.copyTo(ctx, w) })
 	if err != nil {
 		return meta, err
@@ -117,42 +117,85 @@ func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source) (_ s
 			return meta, err
 		}
 	}
-	return t.transferFile(ctx, meta, path)
+	return t.transferFile(ctx, meta, path, accept)
 }
 
 // StoreFile stores and verifies a snapshot that is in scratch space already, and then its metadata.
 func (t Taking) StoreFile(ctx context.Context, meta snapshot.Meta, path string) (snapshot.Meta, error) {
-	meta, err := t.transferFile(ctx, meta, path)
+	meta, err := t.transferFile(ctx, meta, path, nil)
 	if err != nil {
 		return meta, err
 	}
 	return t.describe(ctx, meta)
 }
 
-func (t Taking) transferFile(ctx context.Context, meta snapshot.Meta, path string) (snapshot.Meta, error) {
+// transferFile completes the upload only after the inspection and accept, which may be nil. A store that
+// overwrites nothing would otherwise refuse the next member's snapshot, which has the same name.
+func (t Taking) transferFile(ctx context.Context, meta snapshot.Meta, path string, accept func(snapshot.Meta) error) (snapshot.Meta, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	var found snapshot.Inspection
 	var inspection errgroup.Group
-	inspection.Go(func() (err error) { found, err = t.Inspector.Inspect(ctx, path); return err })
-	sealed, err := t.upload(ctx, meta.Name, path)
-	if err != nil {
+	inspection.Go(func() (err error) {
+		if found, err = t.Inspector.Inspect(ctx, path); err != nil {
+			return fmt.Errorf("verify %s: %w", meta.Name, err)
+		}
+		if accept == nil {
+			return nil
+		}
+		return accept(withInspection(meta, found))
+	})
+	defer func() {
 		cancel()
-		_ = inspection.Wait() // The upload's error is the cause.
-		return meta, err
+		_ = inspection.Wait() // Its error has been returned, or the upload's error is the cause.
+	}()
+	key := t.Key
+	if t.Origin != "" {
+		if err := inspection.Wait(); err != nil {
+			return meta, err
+		}
+		key = key.Stamping(t.Origin, found.Sum)
 	}
-	if err = inspection.Wait(); err == nil {
-		err = t.compare(ctx, meta.Name, found.Sum)
+	var rejected error
+	sealed, err := upload(ctx, checkedPutter{t.Store, func() error {
+		if rejected = inspection.Wait(); rejected != nil {
+			return rejected
+		}
+		return t.checkUnused(ctx, meta.Name)
+	}}, key, meta.Name, path)
+	switch {
+	case t.Origin != "" && errors.Is(err, store.ErrImmutable):
+		var unusable error
+		if sealed, unusable = t.readStamped(ctx, meta.Name); unusable != nil {
+			return meta, fmt.Errorf("%w, and the existing object cannot be used: %w", err, unusable)
+		}
+	case err != nil:
+		return meta, cmp.Or(rejected, err)
+	default:
+		if err := t.compare(ctx, meta.Name, found.Sum); err != nil {
+			return meta, fmt.Errorf("verify %s: %w", meta.Name, err)
+		}
 	}
+	stored := withInspection(meta, found)
+	stored.Size, stored.PlainSize, stored.Sum, stored.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
+	stored.Verified = &snapshot.Verified{Revision: found.Revision, Keys: found.Keys, Members: len(found.Members), At: t.Now().UTC().Truncate(time.Second)}
+	return stored, nil
+}
+
+// readStamped verifies the object that an earlier attempt has made from the same Origin.
+func (t Taking) readStamped(ctx context.Context, name string) (snapshot.Sealed, error) {
+	object, info, err := t.Store.Get(ctx, name)
 	if err != nil {
-		return meta, fmt.Errorf("verify %s: %w", meta.Name, err)
+		return snapshot.Sealed{}, err
 	}
-	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
+	defer object.Close()
+	return t.Key.CheckStamp(progress.Reader(ctx, "downloading the snapshot", info.Size, object), t.Origin)
+}
+
+func withInspection(meta snapshot.Meta, found snapshot.Inspection) snapshot.Meta {
 	meta.Revision, meta.Keys, meta.Members, meta.ClusterVersion = found.Revision, found.Keys, found.Members, found.ClusterVersion
 	meta.OldestRevision, meta.Digest, meta.AuthRevision = max(1, found.Compacted), found.Digest, found.AuthRevision
 	meta.AuthEnabled, meta.LongestLease = found.AuthEnabled, found.LongestLease
-	meta.Verified = &snapshot.Verified{Revision: found.Revision, Keys: found.Keys, Members: len(found.Members), At: t.Now().UTC().Truncate(time.Second)}
-	return meta, nil
+	return meta
 }
 
 // describe stores a snapshot's metadata, which makes it complete, and returns that with its signature.
@@ -205,7 +248,17 @@ type lastly func() error
 
 func (check lastly) Read([]byte) (int, error) { return 0, cmp.Or(check(), io.EOF) }
 
-func (t Taking) upload(ctx context.Context, name, path string) (snapshot.Sealed, error) {
+// checkedPutter runs a check at the end of the content, which is the last moment at which an upload can be abandoned.
+type checkedPutter struct {
+	to    Putter
+	check lastly
+}
+
+func (p checkedPutter) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return p.to.Put(ctx, name, io.MultiReader(r, p.check))
+}
+
+func upload(ctx context.Context, to Putter, key *snapshot.Key, name, path string) (snapshot.Sealed, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return snapshot.Sealed{}, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
@@ -215,9 +268,8 @@ func (t Taking) upload(ctx context.Context, name, path string) (snapshot.Sealed,
 	if err != nil {
 		return snapshot.Sealed{}, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
 	}
-	// The end of the file is the last moment at which the upload can be abandoned.
-	plain := io.MultiReader(progress.Reader(ctx, "uploading the snapshot", local.Size(), file), lastly(func() error { return t.checkUnused(ctx, name) }))
-	sealed, info, err := Put(ctx, t.Store, name, io.NopCloser(plain), t.Key)
+	plain := progress.Reader(ctx, "uploading the snapshot", local.Size(), file)
+	sealed, info, err := Put(ctx, to, name, io.NopCloser(plain), key)
 	if err == nil && info.Size != sealed.Size {
 		err = fmt.Errorf("%w: %d of %d bytes were stored", snapshot.ErrDamaged, info.Size, sealed.Size)
 	}

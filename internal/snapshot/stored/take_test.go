@@ -126,3 +126,23 @@ func TestDownloadMustEqualTheInspectedFile(t *testing.T) {
 		t.Errorf("got %v, want %v", err, snapshot.ErrDamaged)
 	}
 }
+
+// The next member's snapshot has the same name, and an immutable store would refuse it.
+func TestRejectedSnapshotIsNotStored(t *testing.T) {
+	database := make([]byte, 4096)
+	sum := sha256.Sum256(database)
+	taking := Taking{Store: newStore(t), Key: newKey(t), Inspector: found{}, Scratch: t.TempDir(), Now: time.Now}
+	_, err := taking.Take(t.Context(), snapshot.Meta{Name: snapshot.SnapshotName(time.Unix(0, 0))}, []Source{{
+		Open: func(context.Context) (io.ReadCloser, error) {
+			return io.NopCloser(bytes.NewReader(append(database, sum[:]...))), nil
+		},
+		Standing: func(context.Context) (Standing, error) { return Standing{Leader: 1}, nil },
+		Quorum:   func(context.Context) (Quorum, error) { return Quorum{Revision: 8}, nil },
+	}})
+	if !errors.Is(err, ErrBehind) {
+		t.Errorf("got %v, want %v", err, ErrBehind)
+	}
+	for info, err := range taking.Store.List(t.Context(), "") {
+		t.Errorf("the store has %s (%v)", info.Name, err)
+	}
+}

@@ -82,7 +82,7 @@ func TestConditionalWritesWhoseAnswersAreLost(t *testing.T) {
 	if err != nil {
 		t.Fatalf("create: %v", err)
 	}
-	p.Set(each(Fault{Lost: true}, Fault{Lost: true}))
+	p.Set(each(Fault{}, Fault{Lost: true}, Fault{Lost: true})) // The first request checks the version.
 	second, err := s.Replace(t.Context(), "a", []byte("two"), first)
 	if err != nil {
 		t.Fatalf("replace: %v", err)
