@@ -17,7 +17,7 @@ type Checker interface {
 	// remedy. No error contains the link.
 	CheckLink(ctx context.Context, name string) error
 	// Fingerprint is a hash of the location, the encryption settings and the Secret's credentials, with
-	// 32 characters. It stays the same when a cloud identity renews its credentials.
+	// 32 characters. It stays the same when temporary credentials are renewed.
 	Fingerprint() string
 }
 
@@ -65,8 +65,11 @@ func (b *bucket) Fingerprint() string { return b.options.fingerprint(b.Place()) 
 func (a *azure) Fingerprint() string { return a.options.fingerprint(a.Place()) }
 
 func (o Options) fingerprint(place string) string {
+	if o.SessionToken != "" { // Each renewal changes the keys too, but not their permissions.
+		o.AccessKeyID, o.SecretAccessKey = "temporary", ""
+	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%t %q", o.HostStyle, []string{
-		place, o.Endpoint, o.Region, string(o.ServerSideEncryption), o.KMSKeyID, o.AccessKeyID, o.SecretAccessKey, o.SessionToken, o.AccountKey,
+		place, o.Endpoint, o.Region, string(o.ServerSideEncryption), o.KMSKeyID, o.AccessKeyID, o.SecretAccessKey, o.AccountKey,
 	}))
 	return hex.EncodeToString(sum[:16])
 }

@@ -350,3 +350,31 @@ func TestFingerprint(t *testing.T) {
 		}
 	}
 }
+
+func TestOneDenialIsNoVerdict(t *testing.T) {
+	requests := 0
+	_, o := imitate(t, v1alpha1.ProviderS3, refusing(403, "AccessDenied", func(*http.Request, bool) bool {
+		requests++
+		return requests == 1
+	}))
+	expect(t, "probe", mustOpen(t, o).Probe(t.Context()), nil)
+}
+
+func TestDeniedRemovalKeepsItsCondition(t *testing.T) {
+	_, o := imitate(t, v1alpha1.ProviderS3, refusing(403, "AccessDenied", hasIfMatch))
+	s := mustOpen(t, o)
+	v, err := s.Create(t.Context(), "marker", nil)
+	expect(t, "create", err, nil)
+	expect(t, "remove", s.Remove(t.Context(), "marker", v), store.ErrDenied)
+}
+
+func TestRenewedSessionKeepsTheFingerprint(t *testing.T) {
+	_, o := imitate(t, v1alpha1.ProviderS3, faithful)
+	fingerprint := func(session string) string {
+		o.AccessKeyID, o.SecretAccessKey, o.SessionToken = session, session, session
+		return mustOpen(t, o).(store.Checker).Fingerprint()
+	}
+	if fingerprint("first") != fingerprint("second") {
+		t.Error("each renewal would leave a probe in a versioned bucket")
+	}
+}

@@ -20,7 +20,17 @@ const probeCleanupTimeout = 5 * time.Second
 
 // probe finds out whether a store can keep a restore's marker: conditions must hold, and the object must be replaceable
 // and deletable. Stores reject a condition with many different errors, so the same write without a condition decides.
-func probe(ctx context.Context, s Store) (err error) {
+func probe(ctx context.Context, s Store) error {
+	err := probeOnce(ctx, s)
+	if errors.Is(err, errRejectedCondition) { // A new key or policy can cause single refusals while it propagates.
+		return probeOnce(ctx, s)
+	}
+	return err
+}
+
+var errRejectedCondition = fmt.Errorf("%w: it rejected a write whose condition was met", ErrUnconditional)
+
+func probeOnce(ctx context.Context, s Store) (err error) {
 	name := probePrefix + nonce()
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeCleanupTimeout)
@@ -42,7 +52,7 @@ func probe(ctx context.Context, s Store) (err error) {
 			return probeFailure(action, err)
 		}
 	}
-	return fmt.Errorf("%w: it rejected a write whose condition was met (%s)", ErrUnconditional, cmp.Or(Cause(err), errCondition.Error()))
+	return fmt.Errorf("%w (%s)", errRejectedCondition, cmp.Or(Cause(err), errCondition.Error()))
 }
 
 // checkConditions requires that the second of two creations fails, and also a replacement of a version that is gone.

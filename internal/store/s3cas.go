@@ -76,9 +76,9 @@ func (b *bucket) checkVersion(ctx context.Context, name string, v Version) (map[
 
 func (v Version) unquoted() string { return strings.Trim(string(v), `"`) }
 
-// mayBeRejectedCondition excludes a conflict with another request, which shows that the store has conditions.
+// mayBeRejectedCondition excludes a denial, and a conflict with another request, which shows that the store has conditions.
 func mayBeRejectedCondition(err error) bool {
-	return isRefusal(err) || errors.Is(err, errCondition) && !errors.Is(err, errConflict)
+	return isRefusal(err) && !errors.Is(err, ErrDenied) || errors.Is(err, errCondition) && !errors.Is(err, errConflict)
 }
 
 // changed says what it means that a condition did not hold.

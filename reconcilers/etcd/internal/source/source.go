@@ -101,12 +101,9 @@ type Verified struct {
 // Identity names the Secret that decrypts the snapshot.
 func (v Verified) Identity() string { return v.Backup.Spec.IdentityRef.Name }
 
-// linkLifetime is how long a pod may take to begin its download.
-const linkLifetime = 2 * time.Hour
-
 // Link signs a link to the snapshot. A pod gets that, and never the store's credentials.
 func (v Verified) Link(ctx context.Context) (store.Link, error) {
-	return store.LinkTo(ctx, v.store, v.Name, linkLifetime)
+	return store.LinkTo(ctx, v.store, v.Name, store.LinkValidity)
 }
 
 // named describes a snapshot in the same store.
