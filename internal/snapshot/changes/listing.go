@@ -155,10 +155,16 @@ func (a Archive) listSegments(ctx context.Context, t *turn, isDispensable func(S
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	l, uid := Listing{earlier: map[sourceID]extent{}}, a.Owner.uid()
+	withdrawn := ""
 	err := a.eachSegment(ctx, func(object store.Info, s Segment, invalid error) error {
 		switch {
 		case errors.Is(invalid, errFormat):
-			l.reject(object.Modified, object.Name, invalid)
+			if name, ok := a.parseWithdrawal(object.Name); ok {
+				withdrawn = name
+			} else {
+				l.reject(object.Modified, object.Name, invalid)
+			}
+		case s.unsignedName() == withdrawn:
 		case uid != "" && s.source.uid != uid:
 			if invalid == nil {
 				l.addEarlier(s)

@@ -1,6 +1,7 @@
 package stored
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 const (
 	// maxObjects is a hundred times what the longest retention keeps.
 	maxObjects = 100_000
+	// recentRecords is how many records of safety snapshots are listed even if they are merged.
+	recentRecords = 16
 	// maxMeta bounds a snapshot's metadata, in bytes. Quorate writes a few thousand.
 	maxMeta = 64 << 10
 	// descriptionWeight is the memory of an empty Description, in bytes.
@@ -59,7 +62,23 @@ func ListObjects(ctx context.Context, s store.Store) (all Objects, _ error) {
 			all.Others = append(all.Others, object)
 		}
 	}
+	all.dropMergedRecords()
 	return all, nil
+}
+
+// dropMergedRecords omits the older records that have an ordinary snapshot. They accumulate in a bucket that refuses
+// deletions, and every reader would download them.
+func (o *Objects) dropMergedRecords() {
+	has := func(objects []store.Info, name string) bool {
+		_, found := slices.BinarySearchFunc(objects, name, func(o store.Info, name string) int { return cmp.Compare(o.Name, name) })
+		return found
+	}
+	older := max(0, len(o.Records)-recentRecords)
+	unmerged := slices.DeleteFunc(o.Records[:older], func(record store.Info) bool {
+		name, _ := snapshot.OfParts(record.Name)
+		return has(o.Snapshots, name) && has(o.Metas, snapshot.MetaName(name))
+	})
+	o.Records = append(unmerged, o.Records[older:]...)
 }
 
 // Description is the verdict on one snapshot's metadata.
@@ -136,7 +155,7 @@ func (r Reader) Read(ctx context.Context) (Inventory, error) {
 			found.Weight += descriptionWeight + d.weight
 		}
 		if found.Weight > r.MaxWeight {
-			return Inventory{}, fmt.Errorf("%w: the snapshot metadata under this prefix exceeds %d MiB; give this backup its own prefix", store.ErrSettings, r.MaxWeight>>20)
+			return Inventory{}, fmt.Errorf("%w: the snapshot metadata under this prefix exceeds %d MiB; give this backup its own prefix, or a new one if old snapshots cannot be deleted", store.ErrSettings, r.MaxWeight>>20)
 		}
 	}
 	return found, nil
