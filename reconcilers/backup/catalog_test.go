@@ -54,7 +54,7 @@ func TestSurplus(t *testing.T) {
 		{"a way back of last week", []Entry{entry(1, true, ""), entry(7*24+1, true, "restore-1")}, 1, []string{fmt.Sprint(7*24 + 1)}},
 	} {
 		var got []string
-		for _, e := range (Catalog{Whole: c.whole}).surplus(c.retention, now) {
+		for _, e := range (Catalog{Whole: c.whole}).surplus(c.retention, v1alpha1.KeepPolicy{}, now) {
 			got = append(got, e.Name)
 		}
 		if !slices.Equal(got, c.want) {

@@ -48,6 +48,8 @@ type backupCycle struct {
 	inParts *v1alpha1.SnapshotRequest
 	// took names the snapshot that this reconcile has taken.
 	took string
+	// listedSegments is the length of this reconcile's last listing.
+	listedSegments int
 	// awaitsFreeName is set if a snapshot only waits for the next second.
 	awaitsFreeName bool
 
@@ -138,8 +140,18 @@ type trouble struct {
 // stop notes what stands in the way, and ends the steps.
 func (c *backupCycle) stop(t trouble) error {
 	c.trouble = &t
-	c.AgainWithin(unwell)
+	if t.reason == v1alpha1.ReasonScheduleUnusable { // It lasts until somebody edits the spec.
+		c.poll(unwell)
+	} else {
+		c.AgainWithin(unwell)
+	}
 	return cycle.ErrOver
+}
+
+// poll asks for another reconcile while something may last for days. Each reconcile lists all segments, and
+// stores charge for that, so the pause grows with their number.
+func (c *backupCycle) poll(pause time.Duration) {
+	c.AgainWithin(max(pause, time.Duration(c.listedSegments)*pollPausePerSegment))
 }
 
 // failed notes an error that has a reason, and gives back one that has none.
@@ -217,7 +229,8 @@ func (c *backupCycle) archive() changes.Archive {
 // compare notes which snapshots are gone since the status was written.
 func (c *backupCycle) compare() {
 	if !c.mayListOtherStore() {
-		c.vanished = c.seen.vanished(c.backup.BackupStatus().Snapshots, c.backup.BackupSpec(), c.Clock.Now())
+		known := append(c.backup.BackupStatus().AllSnapshots(), c.memory.get().unlisted...)
+		c.vanished = c.seen.vanished(known, c.backup.BackupSpec(), c.Clock.Now())
 		c.left = c.seen.newest(c.Clock.Now())
 	}
 }
@@ -225,7 +238,9 @@ func (c *backupCycle) compare() {
 // remember writes down what is in the store, for what becomes of it there.
 func (c *backupCycle) remember() {
 	s := c.backup.BackupStatus()
-	s.Snapshots, s.OtherSnapshots = c.seen.snapshots(), c.seen.otherSnapshots()
+	fitting, unlisted := c.seen.fitStatus(c.backup.BackupSpec(), c.Clock.Now())
+	c.memory.update(func(r *remembered) { r.unlisted = unlisted })
+	s.Snapshots, s.OtherSnapshots = fitting.snapshots(), c.seen.otherSnapshots()
 	s.EarlierEtcds = c.earlierEtcds
 	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
 		now := metav1.NewTime(c.Clock.Now())

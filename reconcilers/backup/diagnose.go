@@ -47,13 +47,17 @@ func (c *backupCycle) diagnoseStore(action string, err error) (trouble, bool) {
 		}
 		where := store.Describe(c.backup.BackupSpec().ObjectStore)
 		c.log.Info("cannot use the object store", "store", where, "error", conditions.Cut(dial.Detail(err), maxLogged))
-		cause := err
-		if text := store.Cause(err); text != "" {
-			cause = errors.New(text)
-		}
-		return trouble{f.reason, fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), where, conditions.Sentence(cause), f.remedy, retrying), f.stalls}, true
+		return trouble{f.reason, fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), where, causeOf(err), f.remedy, retrying), f.stalls}, true
 	}
 	return trouble{}, false
+}
+
+// causeOf returns a sentence about an error of the store, without the transport's details.
+func causeOf(err error) string {
+	if text := store.Cause(err); text != "" {
+		err = errors.New(text)
+	}
+	return conditions.Sentence(err)
 }
 
 // judge is what an error means to whoever reads the status; false for one of the API

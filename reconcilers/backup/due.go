@@ -36,6 +36,7 @@ type demands struct {
 	baseAt time.Time
 	// failures are those of the last attempts.
 	failures patience
+	retries  requestedRetries
 }
 
 // withholdsBase reports whether the Etcd's request keeps the recording's snapshot waiting. An answered request
@@ -62,6 +63,9 @@ func (s dueSnapshot) isNone() bool { return s == dueSnapshot{} }
 // nextSnapshot decides which snapshot is due, and why. The cases are in the order of their priority.
 func nextSnapshot(d demands, now time.Time) dueSnapshot {
 	retryAt := d.failures.until()
+	if d.request != "" && d.firstPart == 0 { // The user may have fixed the cause of the failure.
+		retryAt = d.retries.until(d.request, retryAt)
+	}
 	// An Etcd that waits gets one attempt without the pause after a failure.
 	etcdRetryAt := retryAt
 	if d.etcd != nil && d.failures.last.Unix() <= d.etcd.Since.Unix() {

@@ -22,7 +22,7 @@ func TestNextSnapshot(t *testing.T) {
 	}{
 		"nothing":                     {demands{scheduled: soon}, dueSnapshot{}},
 		"the schedule serves a base":  {demands{scheduled: now, base: baseMissing, baseAt: soon}, dueSnapshot{why: "it is scheduled"}},
-		"a request after a failure":   {demands{request: "1", failures: patience{1, now}}, dueSnapshot{why: "it was requested", request: "1", notBefore: soon}},
+		"a request that has failed":   {demands{request: "1", retries: requestedRetries{tried: "1"}, failures: patience{1, now}}, dueSnapshot{why: "it was requested", request: "1", notBefore: soon}},
 		"a base":                      {demands{scheduled: soon, base: usersChanged, baseAt: soon}, dueSnapshot{kind: snapshot.KindRecordingBase, why: "users or roles have changed", notBefore: soon}},
 		"a base after an answer":      {demands{scheduled: soon, base: usersChanged, etcd: &v1alpha1.SnapshotRequest{}, isEtcdAnswered: true}, dueSnapshot{kind: snapshot.KindRecordingBase, why: "users or roles have changed"}},
 		"no base during a restore":    {demands{scheduled: soon, base: baseMissing, etcd: inParts}, dueSnapshot{}},

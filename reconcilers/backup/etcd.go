@@ -77,6 +77,9 @@ func unavailable(e *v1alpha1.Etcd) trouble {
 }
 
 func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {
+	if c.etcd == nil {
+		return nil
+	}
 	if r := c.etcd.Status.SnapshotRequest; r != nil && !r.Done {
 		return r
 	}
@@ -86,7 +89,7 @@ func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {
 // safetyRequest leaves the request to the backup that the operation names. Two parts in another store would only delay it.
 // A paused Etcd keeps the request of an operation that has ended.
 func (c *etcdSubject) safetyRequest(ctx context.Context) (*v1alpha1.SnapshotRequest, error) {
-	if c.etcd == nil || c.request() == nil || !c.request().InParts {
+	if c.request() == nil || !c.request().InParts {
 		return nil, nil
 	}
 	op, err := cycle.Get[v1alpha1.EtcdOperation](ctx, c.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.request().UndoOf})

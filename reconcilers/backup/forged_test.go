@@ -14,6 +14,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
@@ -149,7 +150,7 @@ func TestForgedMetadata(t *testing.T) {
 			t.Fatalf("seed %d: %d are listed of %d good ones", seed, len(c.Whole), want)
 		}
 		now := start.Add(1000 * time.Hour)
-		if gone, left := c.surplus(hours, now), c.leftovers(now); len(gone)+len(left) > 0 {
+		if gone, left := c.surplus(hours, v1alpha1.KeepPolicy{}, now), c.leftovers(now); len(gone)+len(left) > 0 {
 			t.Fatalf("seed %d: removed are %v and %v", seed, gone, left)
 		}
 	}

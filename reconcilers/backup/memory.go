@@ -12,8 +12,12 @@ import (
 
 // remembered is what the reconciles of one backup pass on to each other. A restarted manager has none of it.
 type remembered struct {
-	snapshots, merges patience
-	pruning           stuck
+	snapshots, merges      patience
+	pruning, partDeletions stuck
+	retries                requestedRetries
+	storeCheck             storeCheck
+	// unlisted are the snapshots for which the status has no room.
+	unlisted []v1alpha1.Snapshot
 	// isStoreUnread is set if the store could not be read since the spec changed.
 	isStoreUnread bool
 	transition    transition
@@ -105,4 +109,28 @@ func (p patience) until() time.Time {
 		return time.Time{}
 	}
 	return p.last.Add(min(firstPause<<min(p.failures-1, 6), lastPause))
+}
+
+// requestBurst is how many requests in a row skip the pause after a failure. After those, one does every firstPause.
+const requestBurst = 3
+
+// requestedRetries limits the attempts that users request after a failure.
+type requestedRetries struct {
+	// tried is the request of the last failed attempt. It waits like a scheduled snapshot.
+	tried string
+	// refilledAt is when the whole burst is available again.
+	refilledAt time.Time
+}
+
+// after returns the state after an attempt for a request has failed.
+func (r requestedRetries) after(request string, now time.Time) requestedRetries {
+	return requestedRetries{request, later(r.refilledAt, now).Add(firstPause)}
+}
+
+// until returns when a request may be tried, if other snapshots wait until retryAt.
+func (r requestedRetries) until(request string, retryAt time.Time) time.Time {
+	if allowedAt := r.refilledAt.Add(-(requestBurst - 1) * firstPause); request != r.tried && allowedAt.Before(retryAt) {
+		return later(allowedAt, time.Time{})
+	}
+	return retryAt
 }

@@ -36,6 +36,11 @@ func (c *Catalog) addRecords(records []changes.Parts) {
 	}
 }
 
+// isMerged reports whether the store has an ordinary snapshot for a record.
+func (c Catalog) isMerged(r changes.Parts) bool {
+	return slices.ContainsFunc(c.Whole, func(e Entry) bool { return e.Name == r.Name && e.UndoOf == r.UndoOf && !e.InParts })
+}
+
 // isPart reports whether a snapshot only serves a safety snapshot. status.snapshots omits it, or the data that
 // a restore is meant to replace would become the default of the next attempt, or be taken for the whole undo.
 func (c Catalog) isPart(e Entry) bool {
@@ -139,14 +144,29 @@ type merger struct {
 
 // merge turns the snapshots in parts into ordinary ones, once no restore needs the disks and the network.
 func (c *merger) merge(ctx context.Context) error {
-	if c.inParts != nil || c.markerDoubt != nil || c.seen.recordsErr != nil || len(c.seen.records)+len(c.seen.spentParts(nil)) == 0 {
+	if c.inParts != nil || c.markerDoubt != nil || c.seen.recordsErr != nil {
 		return nil //nolint:nilerr // The pruning reports a record that cannot be read.
 	}
+	if len(c.seen.records)+len(c.seen.spentParts(nil)) == 0 {
+		c.memory.update(func(r *remembered) { r.partDeletions = stuck{} })
+		return nil
+	}
+	records, rule, deletions := c.seen.records, lifecycleOf(c.backup.BackupSpec()), c.memory.get().partDeletions
+	mayDelete := !rule.isSet() && !c.waitsFor(deletions.patience)
+	// Only the deletion of its parts, or a failure, is a reason to download a merged snapshot again.
+	if !mayDelete && c.Condition(v1alpha1.ConditionMergeFailed) == nil {
+		records = slices.DeleteFunc(slices.Clone(records), func(r changes.Parts) bool {
+			return c.seen.isMerged(r) || rule.hasExpired(r.Base.Time, c.Clock.Now())
+		})
+		if len(records) == 0 {
+			return nil
+		}
+	}
 	if restoring, err := c.subject.isRestoring(ctx); err != nil || restoring {
-		c.AgainWithin(unwell)
+		c.poll(unwell)
 		return err
 	}
-	merged, unmerged, err := c.mergeAll(ctx)
+	merged, unmerged, err := c.mergeAll(ctx, records)
 	if err != nil {
 		return err
 	}
@@ -155,13 +175,15 @@ func (c *merger) merge(ctx context.Context) error {
 			return c.failed(err)
 		}
 	}
-	deleted, err := c.deleteParts(ctx, merged, unmerged)
-	if errors.Is(err, cycle.ErrOver) {
-		return err
-	} else if err != nil { // The retention reports a store that refuses deletions.
-		c.log.Error(err, "could not delete the parts of a safety snapshot")
-		c.AgainWithin(firstPause)
+	if !mayDelete {
+		return nil
 	}
+	deleted, err := c.deleteParts(ctx, merged, unmerged)
+	if errors.Is(err, cycle.ErrOver) || err != nil && ctx.Err() != nil {
+		return err
+	}
+	deletions = c.afterDeletion(deletions, err)
+	c.memory.update(func(r *remembered) { r.partDeletions = deletions })
 	if !deleted {
 		return nil
 	}
@@ -173,13 +195,11 @@ func (c *merger) merge(ctx context.Context) error {
 }
 
 // mergeAll ends the cycle if other work interrupts it. It reports a failure in the status.
-func (c *merger) mergeAll(ctx context.Context) (merged, unmerged []changes.Parts, _ error) {
-	records := c.seen.records
+func (c *merger) mergeAll(ctx context.Context, records []changes.Parts) (merged, unmerged []changes.Parts, _ error) {
 	if len(records) == 0 {
 		return nil, nil, nil
 	}
-	if wait := c.memory.get().merges.until().Sub(c.Clock.Now()); wait > 0 {
-		c.AgainWithin(wait)
+	if c.waitsFor(c.memory.get().merges) {
 		return nil, records, nil
 	}
 	if err := c.summary.status(ctx); err != nil { // A snapshot's result does not wait for the merge.

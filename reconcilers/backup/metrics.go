@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -30,6 +31,21 @@ type kindMetrics struct {
 	lag       *prometheus.GaugeVec
 	interval  *prometheus.GaugeVec
 	gaps      *prometheus.CounterVec
+
+	restoreNotReady, retentionFailed, expiring *prometheus.GaugeVec
+}
+
+// vector is a gauge or a counter.
+type vector interface {
+	prometheus.Collector
+	DeletePartialMatch(prometheus.Labels) int
+}
+
+func (m *kindMetrics) all() []vector {
+	return []vector{
+		m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.unmerged, m.vanished,
+		m.lag, m.interval, m.gaps, m.restoreNotReady, m.retentionFailed, m.expiring,
+	}
 }
 
 // NewMetrics registers them.
@@ -71,7 +87,7 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 			Name: "quorate_" + kind + "_attempts_total", Help: "Number of snapshot attempts by result: proved (taken and verified) or failed.",
 		}, append(of[:2:2], "result")),
 		unproved: gauge("unproved_snapshots", "Number of snapshots in the store that are untrusted because they are unsigned or were modified."),
-		failing:  gauge("failing", "1 if snapshots cannot be taken or deleted, otherwise 0."),
+		failing:  gauge("failing", "1 if snapshots cannot be taken, otherwise 0."),
 		unmerged: gauge("merge_failed", "1 if the two parts of a safety snapshot cannot be merged, otherwise 0."),
 		markers:  gauge("unproved_markers", "1 if the store contains a restore marker that is ignored because it cannot be verified, otherwise 0."),
 		vanished: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -82,8 +98,11 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 		gaps: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_" + kind + "_recording_gaps_total", Help: "Number of times that a continuous backup missed changes, or found recorded ones damaged.",
 		}, of),
+		restoreNotReady: gauge("restore_not_ready", "1 if the store lacks something that a restore needs, or could not be checked, otherwise 0."),
+		retentionFailed: gauge("retention_failed", "1 if old snapshots cannot be deleted, or the bucket's lifecycle rule does not fit the spec, otherwise 0."),
+		expiring:        gauge("snapshots_expiring", "1 if the bucket's lifecycle rule will soon delete a snapshot that no newer one replaces, otherwise 0."),
 	}
-	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.unmerged, m.vanished, m.lag, m.interval, m.gaps} {
+	for _, collector := range m.all() {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the backup metrics: %w", err)
 		}
@@ -117,18 +136,6 @@ func (m *Metrics) scheduled(b v1alpha1.Backup, due time.Time, hibernated bool) {
 	}
 }
 
-// marker takes whether the store has a marker that is not obeyed.
-func (m *Metrics) marker(b v1alpha1.Backup, unproved bool) {
-	if m == nil || kindOf(b) != talosKind {
-		return
-	}
-	count := 0.0
-	if unproved {
-		count = 1
-	}
-	m.of(b).markers.WithLabelValues(b.GetNamespace(), b.GetName()).Set(count)
-}
-
 // lost counts snapshots that somebody else removed. None makes a row of 0, from which a rise
 // can be seen.
 func (m *Metrics) lost(b v1alpha1.Backup, snapshots int) {
@@ -157,27 +164,29 @@ func (m *Metrics) gap(b v1alpha1.Backup, gaps int) {
 	}
 }
 
-// judged takes the condition Ready.
-func (m *Metrics) judged(b v1alpha1.Backup, ready *metav1.Condition) {
-	failing := 0.0
-	if ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonNoSnapshot && ready.Reason != v1alpha1.ReasonNotRecording {
-		failing = 1
-	}
-	if m != nil {
-		m.of(b).failing.WithLabelValues(b.GetNamespace(), b.GetName()).Set(failing)
-	}
-}
-
-// observeMerge records the condition MergeFailed. Only an EtcdBackup has snapshots in parts.
-func (m *Metrics) observeMerge(b v1alpha1.Backup, hasFailed bool) {
-	if m == nil || kindOf(b) != etcdKind {
+// observeConditions records the conditions that have an alert. Ready must be set.
+func (m *Metrics) observeConditions(b v1alpha1.Backup) {
+	if m == nil {
 		return
 	}
-	failed := 0.0
-	if hasFailed {
-		failed = 1
+	set := func(gauge *prometheus.GaugeVec, isTrue bool) {
+		value := 0.0
+		if isTrue {
+			value = 1
+		}
+		gauge.WithLabelValues(b.GetNamespace(), b.GetName()).Set(value)
 	}
-	m.of(b).unmerged.WithLabelValues(b.GetNamespace(), b.GetName()).Set(failed)
+	k, all := m.of(b), b.BackupStatus().Conditions
+	ready, restoreReady := meta.FindStatusCondition(all, v1alpha1.ConditionReady), meta.FindStatusCondition(all, v1alpha1.ConditionRestoreReady)
+	set(k.failing, ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonNoSnapshot && ready.Reason != v1alpha1.ReasonNotRecording)
+	set(k.restoreNotReady, restoreReady != nil && restoreReady.Status != metav1.ConditionTrue)
+	set(k.retentionFailed, meta.IsStatusConditionTrue(all, v1alpha1.ConditionRetentionFailed))
+	set(k.expiring, meta.IsStatusConditionTrue(all, v1alpha1.ConditionSnapshotsExpiring))
+	if kindOf(b) == talosKind {
+		set(k.markers, meta.IsStatusConditionTrue(all, v1alpha1.ConditionMarkerUnproved))
+	} else {
+		set(k.unmerged, meta.IsStatusConditionTrue(all, v1alpha1.ConditionMergeFailed))
+	}
 }
 
 // took counts an attempt.
@@ -198,11 +207,7 @@ func (m *Metrics) forget(b v1alpha1.Backup, name types.NamespacedName) {
 	if m == nil {
 		return
 	}
-	k, of := m.of(b), prometheus.Labels{"namespace": name.Namespace, kindOf(b): name.Name}
-	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.due, k.size, k.lasted, k.unproved, k.markers, k.failing, k.unmerged, k.lag, k.interval} {
-		g.DeletePartialMatch(of)
+	for _, v := range m.of(b).all() {
+		v.DeletePartialMatch(prometheus.Labels{"namespace": name.Namespace, kindOf(b): name.Name})
 	}
-	k.attempts.DeletePartialMatch(of)
-	k.vanished.DeletePartialMatch(of)
-	k.gaps.DeletePartialMatch(of)
 }

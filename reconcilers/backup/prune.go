@@ -19,6 +19,9 @@ import (
 // expireTimeout bounds the deletion of segments in one reconcile, which keeps scheduled snapshots waiting.
 const expireTimeout = 10 * time.Minute
 
+// maxFailedDeletions ends a pruning in a bucket that refuses all deletions, but not in one with a few legal holds.
+const maxFailedDeletions = 10
+
 // pruner is the part of a reconcile that deletes what the retention and the window no longer need.
 type pruner struct {
 	*backupCycle
@@ -29,6 +32,10 @@ type pruner struct {
 
 // pruneAll also lists the changes again if the oldest range may have shrunk.
 func (c *pruner) pruneAll(ctx context.Context) error {
+	if lifecycleOf(c.backup.BackupSpec()).isSet() {
+		c.sweep(ctx) // An expiration rule does not cover incomplete uploads.
+		return nil
+	}
 	snapshots := len(c.seen.Whole)
 	err := c.prune(ctx)
 	if errors.Is(err, errNewWork) {
@@ -43,12 +50,11 @@ func (c *pruner) pruneAll(ctx context.Context) error {
 }
 
 // prune removes the oldest beyond the retention, and what has not been whole for a day.
-// An error of it is told until it is over, and tried again with growing pauses; no
-// snapshot is put off by it.
+// A failure sets RetentionFailed, and is retried with growing pauses. It holds up no other step.
 func (c *pruner) prune(ctx context.Context) error {
 	was := c.memory.get().pruning
-	if was.patience.until().After(c.Clock.Now()) {
-		return c.stuck(was)
+	if c.waitsFor(was.patience) {
+		return nil
 	}
 	gone, err := c.remove(ctx)
 	if ctx.Err() != nil {
@@ -57,12 +63,8 @@ func (c *pruner) prune(ctx context.Context) error {
 	if errors.Is(err, cycle.ErrOver) || errors.Is(err, errNewWork) {
 		return err
 	}
-	if err != nil {
-		failed := stuck{was.patience.after(c.Clock.Now(), false), c.diagnosePrune(err)}
-		c.memory.update(func(r *remembered) { r.pruning = failed })
-		return c.stuck(failed)
-	}
-	c.memory.update(func(r *remembered) { r.pruning = stuck{} })
+	result := c.afterDeletion(was, err)
+	c.memory.update(func(r *remembered) { r.pruning = result })
 	c.sweep(ctx)
 	if gone == 0 {
 		return nil
@@ -86,9 +88,9 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 			return 0, err
 		}
 	}
-	now := c.Clock.Now()
+	now, spec := c.Clock.Now(), c.backup.BackupSpec()
 	c.continuous.retention.Keep(c.seen.records...)
-	surplus, leftovers := append(c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.expired(now)...), c.seen.leftovers(now)
+	surplus, leftovers := append(c.seen.surplus(int(spec.Retention), spec.Keep, now), c.seen.expired(now)...), c.seen.leftovers(now)
 	if len(surplus)+len(leftovers) == 0 && !c.continuous.retention.HasExpired() {
 		return 0, nil
 	}
@@ -105,8 +107,13 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 		return 0, err
 	}
 	errs := []error{err}
-	for _, e := range surplus {
-		if pinned[e.Name] || isNeeded(e) {
+	hasFailedOften := func() bool {
+		errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+		return len(errs) >= maxFailedDeletions
+	}
+	slices.SortFunc(surplus, newestFirst)
+	for _, e := range slices.Backward(surplus) { // The lock on the oldest ends first.
+		if pinned[e.Name] || isNeeded(e) || hasFailedOften() {
 			continue
 		}
 		// A record goes first. The next reconcile finds its parts unused.
@@ -123,9 +130,11 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 		errs = append(errs, err)
 	}
 	for _, o := range leftovers {
-		errs = append(errs, c.removeLeftover(ctx, o))
+		if !hasFailedOften() {
+			errs = append(errs, c.removeLeftover(ctx, o))
+		}
 	}
-	return gone, errors.Join(errs...)
+	return gone, cmp.Or(errs...) // A bucket that refuses deletions gives the same error for each.
 }
 
 // expireChanges deletes the segments outside the window, and returns which snapshots the others need.
@@ -236,21 +245,28 @@ type stuck struct {
 	trouble  trouble
 }
 
-// stuck says what stands in the way, and asks for the next attempt. What is due comes in
-// its time.
-func (c *pruner) stuck(s stuck) error {
-	c.trouble = &s.trouble
-	c.AgainWithin(s.patience.until().Sub(c.Clock.Now()))
-	if c.memory.get().snapshots.failures == 0 {
-		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
+// waitsFor reports whether the pause after a failure is still running, and asks for a reconcile at its end.
+func (c *backupCycle) waitsFor(p patience) bool {
+	wait := p.until().Sub(c.Clock.Now())
+	if wait > 0 {
+		c.AgainWithin(wait)
 	}
-	return cycle.ErrOver
+	return wait > 0
 }
 
-// diagnosePrune explains why old snapshots could not be deleted.
-func (c *pruner) diagnosePrune(err error) trouble {
-	if t, ok := c.diagnoseStore("delete old snapshots from", err); ok {
-		return t
+// afterDeletion returns what to remember of an attempt to delete, and asks for another if it has failed.
+func (c *backupCycle) afterDeletion(was stuck, err error) stuck {
+	if err == nil {
+		return stuck{}
 	}
-	return trouble{v1alpha1.ReasonStoreUnusable, "Snapshots are taken, but old ones cannot be deleted: " + conditions.Sentence(err) + " " + retrying, false}
+	t, ok := c.diagnoseStore("delete old snapshots from", err)
+	switch {
+	case !ok:
+		t = trouble{reason: v1alpha1.ReasonStoreUnusable, text: "Snapshots are taken, but old ones cannot be deleted: " + conditions.Sentence(err) + " " + retrying}
+	case errors.Is(err, store.ErrDenied), errors.Is(err, store.ErrRefused):
+		t.text += " If the bucket is meant to refuse deletions, give it a lifecycle rule, and set spec.lifecycleExpirationDays to the rule's age."
+	}
+	failures := was.patience.after(c.Clock.Now(), false)
+	c.AgainWithin(failures.until().Sub(c.Clock.Now()))
+	return stuck{failures, t}
 }

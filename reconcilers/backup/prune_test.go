@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -53,12 +54,12 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 		name         string
 		err          error
 		reason, want string
-		kind         string
 	}{
 		{"refused", fmt.Errorf("%w: AccessDenied", store.ErrDenied), v1alpha1.ReasonStoreUnusable,
-			"Cannot delete old snapshots from bucket backups at https://s3.example.com: access denied: AccessDenied access denied: AccessDenied access denied: AccessDenied. Check the credentials (spec.objectStore.credentialsRef) and their permissions; Quorate retries automatically.", "Stalled"},
+			"Cannot delete old snapshots from bucket backups at https://s3.example.com: access denied: AccessDenied. Check the credentials (spec.objectStore.credentialsRef) and their permissions; Quorate retries automatically. " +
+				"If the bucket is meant to refuse deletions, give it a lifecycle rule, and set spec.lifecycleExpirationDays to the rule's age."},
 		{"locked", errors.New("locked"), v1alpha1.ReasonStoreUnusable,
-			"Snapshots are taken, but old ones cannot be deleted: locked locked locked. Quorate retries automatically.", "Reconciling"},
+			"Snapshots are taken, but old ones cannot be deleted: locked. Quorate retries automatically."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := full(t)
@@ -75,8 +76,10 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 			if tries := slices.DeleteFunc(slices.Clone(w.calls), func(s string) bool { return s != "remove" }); len(tries) != 3*3 {
 				t.Errorf("%d were tried to remove, want %d", len(tries), 3*3)
 			}
-			w.is("Ready", metav1.ConditionFalse, c.reason, c.want)
-			w.is(c.kind, metav1.ConditionTrue, c.reason, c.want)
+			if all := w.backup().Status.Conditions; len(all) != 2 || !meta.IsStatusConditionTrue(all, "Ready") {
+				t.Errorf("the backup looks broken: %+v", all)
+			}
+			w.is("RetentionFailed", metav1.ConditionTrue, c.reason, c.want)
 			if got := w.took(); len(got) != 1 || !strings.HasSuffix(got[0], c.want) {
 				t.Errorf("events: %q", got)
 			}
@@ -89,7 +92,7 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 			w.to(15, 30)
 			w.reconcile()
 			w.lists("etcd-20300102T150000Z.snapshot.age")
-			w.is(c.kind, "", "", "")
+			w.is("RetentionFailed", "", "", "")
 		})
 	}
 }

@@ -75,6 +75,8 @@ const (
 	soonest = time.Second      // somebody wrote, or another one of the cluster is at work
 	unwell  = 30 * time.Second // something stands in the way
 	usual   = 30 * time.Minute // the store has no watch
+	// pollPausePerSegment limits a backup that waits for something to about one page of segments a minute.
+	pollPausePerSegment = 100 * time.Millisecond
 	// reconcileTimeout and takeTimeout bound the time without progress. A snapshot may have to wait for
 	// those of other namespaces before it is verified.
 	reconcileTimeout = time.Hour
@@ -124,6 +126,7 @@ func runSteps(ctx context.Context, c *backupCycle) error {
 	safety := &safetyCycle{backupCycle: c}
 	summary := &summary{backupCycle: c, continuous: continuous}
 	taker := &taker{backupCycle: c, continuous: continuous, safety: safety}
+	checker := &storeChecker{backupCycle: c, taker: taker}
 	merger := &merger{backupCycle: c, continuous: continuous, summary: summary}
 	pruner := &pruner{backupCycle: c, continuous: continuous}
 	verifier := &verifier{backupCycle: c, continuous: continuous, summary: summary}
@@ -147,7 +150,7 @@ func runSteps(ctx context.Context, c *backupCycle) error {
 		return err
 	}
 	// A step that ends the cycle has noted why, and the status says it.
-	return cycle.Steps{{"hold", continuous.holdRecording}, {"status", summary.status}}.Run(ctx)
+	return cycle.Steps{{"hold", continuous.holdRecording}, {"check store", checker.check}, {"status", summary.status}}.Run(ctx)
 }
 
 // turn names a cluster. An Etcd and a TalosCluster may have the same name.

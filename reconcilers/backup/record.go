@@ -102,7 +102,7 @@ func (c *recordingCycle) record(ctx context.Context) error {
 			r.held, r.interval, r.quota, r.key = held, intervalOf(c.backup), w.quota, c.keys.Key.Fingerprint()
 		})
 		if held.reason != "" {
-			c.AgainWithin(time.Minute)
+			c.poll(time.Minute)
 			return nil
 		}
 	}
@@ -180,7 +180,7 @@ func (c *recordingCycle) surveyChanges(ctx context.Context) {
 	}
 	x := c.list(ctx, seen, complete)
 	if x == nil || !complete {
-		c.AgainWithin(unwell)
+		c.poll(unwell) // The reporter requests a reconcile when uploads resume.
 	} else if tail, ok := x.Newest(seen.Source); !ok || tail.Until.Before(seen.SegmentEnd) {
 		running.Break(errRemoved)
 	}
@@ -193,7 +193,6 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 	c.unclosed = c.closeChain(ctx)
 	if c.unclosed != nil {
 		a.Recorded = changes.RecordedOf(c.backup.BackupStatus().Continuous)
-		c.AgainWithin(unwell)
 	}
 	l, err := a.ListSegments(ctx)
 	c.unlisted, c.retention, c.check = err, changes.Retention{}, nil
@@ -201,6 +200,10 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 		c.AgainWithin(unwell)
 		c.log.Error(err, "could not list the recorded changes")
 		return nil
+	}
+	c.listedSegments = len(l.Segments)
+	if c.unclosed != nil {
+		c.poll(unwell)
 	}
 	for _, e := range c.seen.Whole {
 		if !e.InParts {
@@ -211,7 +214,7 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 		a.Recorded = seen.Stored
 	}
 	x := changes.NewIndex(a.Owner, l, a.Recorded)
-	s := &survey{ranges: x.Ranges(), segments: len(l.Segments), seen: seen, complete: complete}
+	s := &survey{at: now, ranges: x.Ranges(), segments: len(l.Segments), seen: seen, complete: complete}
 	if c.backup.BackupSpec().Continuous == nil {
 		s.ranges = c.seen.withoutSafetyRanges(s.ranges, l.Segments, c.stored.BackupStatus())
 	}
@@ -230,7 +233,12 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 		r.survey = s
 		r.noteSavedLeases(l.Snapshots, seen.Source)
 	})
-	c.warnOfProblems(x.Problems())
+	rule := lifecycleOf(c.backup.BackupSpec())
+	problems := rule.unexplained(x.Problems(), now)
+	if c.backup.BackupSpec().Continuous != nil && !c.mayListOtherStore() && !r.state().isHeld() {
+		problems = append(problems, rule.lostWindowStart(c.stored.BackupStatus().Continuous, s.ranges, c.cutoff)...)
+	}
+	c.warnOfProblems(problems)
 	return x
 }
 

@@ -252,11 +252,34 @@ func TestSnapshotsForARecordingAreLimited(t *testing.T) {
 	if second, last := c.Whole[247].Time.Sub(start), now.Sub(c.Whole[1].Time); second != firstBasePause || last != lastBasePause {
 		t.Errorf("the pauses grow from %v to %v", second, last)
 	}
-	if slices.ContainsFunc(c.surplus(1, now), func(e Entry) bool { return !e.ForRecording }) {
+	if slices.ContainsFunc(c.surplus(1, v1alpha1.KeepPolicy{}, now), func(e Entry) bool { return !e.ForRecording }) {
 		t.Error("the scheduled snapshot is pushed out")
 	}
 	spec := v1alpha1.TalosEtcdBackupSpec{Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: 1000 * time.Hour}}}
 	if got := c.cutoff(spec, now); !got.Equal(c.Whole[maxBases-1].Time) {
 		t.Errorf("the window begins at %v", got)
 	}
+}
+
+func TestOutageOfEtcdDoesNotMultiplyTheListings(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		b := w.backup()
+		b.Spec.Continuous.Interval.Duration = 5 * time.Second
+		must(t, w.api.Update(t.Context(), b))
+		w.reconcile()
+		for range 320 {
+			w.write(5 * time.Second)
+		}
+		w.noQuorum.Store(true)
+		w.write(time.Second)
+		if again := w.reconcile().RequeueAfter; again <= unwell || again > time.Minute {
+			t.Errorf("%d segments are listed again after %s", len(w.named("changes-")), again)
+		}
+		during := outlineOf(w.recordingOf().state(), time.Now())
+		w.noQuorum.Store(false)
+		w.write(2 * time.Minute)
+		if after := outlineOf(w.recordingOf().state(), time.Now()); !after.hasResumed || !needsReconcile(during, after) {
+			t.Errorf("nothing follows the outage: %+v, then %+v", during, after)
+		}
+	})
 }

@@ -12,11 +12,18 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/store"
 )
 
-func TestFailedVerificationRemovesTheRange(t *testing.T) {
+func TestFailedVerificationRemovesTheRange(t *testing.T) { failVerification(t, nil) }
+
+func TestFailedVerificationRemovesTheRangeWithoutADeletion(t *testing.T) {
+	failVerification(t, store.ErrDenied)
+}
+
+func failVerification(t *testing.T, deletion error) {
 	whileRecording(t, func(w *watchedWorld) {
-		w.replayed = "different"
+		w.replayed, w.broken["delete"] = "different", deletion
 		w.hours(1)
 		w.has("102-102 100-100 01:00 00:00 Recording SnapshotProved")
 		if w.backup().Status.Continuous.Verified != nil || len(w.named(suspectPrefix)) != 1 || !w.warned(v1alpha1.EventChangesDamaged) {

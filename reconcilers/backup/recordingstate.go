@@ -18,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
-	"github.com/quorate/quorate/internal/store"
 )
 
 const (
@@ -66,6 +65,7 @@ type recordingState struct {
 
 // survey is what a listing of the store showed. It is small, unlike the listing. It is replaced and never changed.
 type survey struct {
+	at       time.Time
 	ranges   []changes.Range
 	segments int
 	// seen is the recorder's state before the listing. It is complete if the store had every change by then.
@@ -220,17 +220,14 @@ func diagnoseWatch(err error) trouble {
 }
 
 func diagnoseUpload(err error) trouble {
-	t, cause, remedy := trouble{reason: v1alpha1.ReasonStoreUnreachable}, err, ""
-	if text := store.Cause(err); text != "" {
-		cause = errors.New(text)
-	}
+	t, remedy := trouble{reason: v1alpha1.ReasonStoreUnreachable}, ""
 	for _, f := range storeFailures {
 		if errors.Is(err, f.kind) {
 			t.reason, remedy = f.reason, f.remedy
 			break
 		}
 	}
-	t.text = "Changes wait in the manager's scratch space, because they cannot be uploaded: " + conditions.Sentence(cause) + " " + remedy + retrying
+	t.text = "Changes wait in the manager's scratch space, because they cannot be uploaded: " + causeOf(err) + " " + remedy + retrying
 	return t
 }
 

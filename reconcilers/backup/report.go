@@ -104,6 +104,8 @@ type outline struct {
 	isUnlisted   bool
 	breaks, gaps int
 	cannotUpload bool
+	// hasResumed is set if the recorder could not flush before the last listing, and has stored a later time.
+	hasResumed bool
 }
 
 func outlineOf(s recordingState, now time.Time) outline {
@@ -111,6 +113,7 @@ func outlineOf(s recordingState, now time.Time) outline {
 		reason:       s.verdict(now).reason,
 		need:         s.needsSnapshot(),
 		isUnlisted:   !s.isSurveyed() || s.Breaks != s.survey.seen.Breaks,
+		hasResumed:   s.survey != nil && !s.survey.complete && s.Stored.Until.After(s.survey.at),
 		cannotUpload: s.UploadError != nil,
 	}
 	if o.need != noBaseNeeded && s.survey.base != nil {
@@ -125,7 +128,7 @@ func outlineOf(s recordingState, now time.Time) outline {
 // needsReconcile reports whether a change of the outline leaves a reconcile something to do.
 func needsReconcile(before, after outline) bool {
 	healthChanged := before.reason != after.reason || before.cannotUpload != after.cannotUpload
-	hasWork := after.need != noBaseNeeded || after.isUnlisted
+	hasWork := after.need != noBaseNeeded || after.isUnlisted || after.hasResumed
 	return healthChanged || hasWork && before != after
 }
 

@@ -2,12 +2,15 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"testing"
+	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/store"
 )
 
 func (w *world) requestSnapshot(value string) {
@@ -61,4 +64,34 @@ func TestNewSnapshotIsNeverListedAsUnsigned(t *testing.T) {
 	w.requestSnapshot("a")
 	w.reconcile()
 	w.lists("etcd-20300102T113000Z.snapshot.age")
+}
+
+func TestRequestIsTriedAtOnceAfterAFailure(t *testing.T) {
+	w := newWorld(t)
+	w.broken["put"] = store.ErrDenied
+	w.requestSnapshot("unanswered")
+	for hour := 12; hour < 20; hour++ {
+		w.to(hour, 0)
+		w.reconcile()
+	}
+	clear(w.broken)
+	w.to(19, 1)
+	w.reconcile()
+	w.lists()
+	w.requestSnapshot("the store is fixed")
+	w.reconcile()
+	w.lists("etcd-20300102T190100Z.snapshot.age")
+}
+
+func TestFloodOfFailingRequestsIsLimited(t *testing.T) {
+	w := newWorld(t)
+	w.broken["put"] = store.ErrDenied
+	for n := range 120 {
+		w.clock.SetTime(start.Add(time.Duration(n) * 5 * time.Second))
+		w.requestSnapshot(fmt.Sprint(n))
+		w.reconcile()
+	}
+	if got := w.count("put"); got != requestBurst+9 {
+		t.Errorf("%d attempts in ten minutes, want %d at once and then one a minute", got, requestBurst)
+	}
 }

@@ -14,9 +14,10 @@ import (
 // maxBases bounds the snapshots that a recording keeps, so that the status can list the scheduled ones.
 const maxBases = 200
 
-// surplus returns the snapshots beyond the retention. It never returns the newest verified one, the newest one
+// surplus returns the snapshots beyond retention and keep. It never returns the newest verified one, the newest one
 // that was taken with a quorum, one that can undo a recent restore, or one whose time is in the future.
-func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
+func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time) (out []Entry) {
+	byAge := keptByAge(slices.DeleteFunc(slices.Clone(c.Whole), func(e Entry) bool { return e.ahead(now) }), keep)
 	proved := slices.IndexFunc(c.Whole, func(e Entry) bool { return e.Verified != nil && !e.ahead(now) })
 	fresh := slices.IndexFunc(c.Whole, func(e Entry) bool { return e.Fresh() && !e.ahead(now) })
 	kept := 0
@@ -27,13 +28,61 @@ func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
 			out = append(out, e)
 		case e.isAdditional():
 		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.
-		case kept < retention || i == proved || i == fresh:
+		case kept < retention || i == proved || i == fresh || byAge[e.Name]:
 			kept++
 		default:
 			out = append(out, e)
 		}
 	}
 	return out
+}
+
+// keptByAge returns the names of the last snapshots of the most recent days, weeks and months. Only periods with a
+// snapshot count, so neither an outage nor a step of the clock empties the store. entries are sorted newest first.
+func keptByAge(entries []Entry, keep v1alpha1.KeepPolicy) map[string]bool {
+	names := map[string]bool{}
+	keepLast := func(count int32, startOf func(time.Time) time.Time) {
+		var period time.Time
+		for _, e := range entries {
+			// A safety snapshot has the data that somebody chose to replace.
+			isSound := !e.isAdditional() && !e.isOfRestore() && !e.DataDisputed && !e.WithoutQuorum()
+			if start := startOf(e.Time.UTC()); count > 0 && isSound && !start.Equal(period) {
+				names[e.Name], period = true, start
+				count--
+			}
+		}
+	}
+	keepLast(keep.Daily, func(t time.Time) time.Time { return t.Truncate(day) })
+	keepLast(keep.Weekly, func(t time.Time) time.Time { return t.Truncate(7 * day) }) // The zero time is a Monday.
+	keepLast(keep.Monthly, func(t time.Time) time.Time { return t.Truncate(day).AddDate(0, 0, 1-t.Day()) })
+	return names
+}
+
+// fitStatus returns the catalog without the surplus snapshots that would keep retained ones out of the status, as they
+// do in a bucket that Quorate does not prune. The oldest one stays, because its loss reveals a rule that deletes too early.
+func (c Catalog) fitStatus(spec v1alpha1.TalosEtcdBackupSpec, now time.Time) (_ Catalog, unlisted []v1alpha1.Snapshot) {
+	c.Whole = c.listed()
+	if len(c.Whole) <= maxListed {
+		return c, nil
+	}
+	protected, seenEtcds := map[string]bool{c.Whole[len(c.Whole)-1].Name: true}, map[string]bool{}
+	for _, e := range c.Whole {
+		if !seenEtcds[e.EtcdUID] { // This is the last snapshot of its Etcd.
+			protected[e.Name], seenEtcds[e.EtcdUID] = true, true
+		}
+	}
+	surplus, lastOfDay := c.surplus(int(spec.Retention), spec.Keep, now), keptByAge(c.Whole, v1alpha1.KeepPolicy{Daily: maxListed})
+	omitted := map[string]bool{}
+	for _, isLastOfDay := range []bool{false, true} { // Each day keeps a snapshot for as long as there is room.
+		for _, e := range slices.Backward(surplus) {
+			if len(c.Whole)-len(omitted) > maxListed && !protected[e.Name] && lastOfDay[e.Name] == isLastOfDay {
+				omitted[e.Name] = true
+				unlisted = append(unlisted, c.listOf([]Entry{e}, false)...)
+			}
+		}
+	}
+	c.Whole = slices.DeleteFunc(c.Whole, func(e Entry) bool { return omitted[e.Name] })
+	return c, unlisted
 }
 
 // expired are the derived snapshots that are older than a week. Imports are never deleted: each may be
@@ -84,7 +133,7 @@ func (c Catalog) cutoff(spec v1alpha1.TalosEtcdBackupSpec, now time.Time) time.T
 	var at time.Time
 	switch kept := max(1, int(spec.Retention)); {
 	case spec.Continuous != nil:
-		at = now.Add(-orDefault(spec.Continuous.Window, v1alpha1.DefaultContinuousWindow))
+		at = now.Add(-windowOf(spec))
 	case len(counted) >= kept:
 		at = counted[kept-1]
 	}
@@ -92,6 +141,11 @@ func (c Catalog) cutoff(spec v1alpha1.TalosEtcdBackupSpec, now time.Time) time.T
 		return later(at, bases[maxBases-1])
 	}
 	return at
+}
+
+// windowOf needs spec.continuous.
+func windowOf(spec v1alpha1.TalosEtcdBackupSpec) time.Duration {
+	return orDefault(spec.Continuous.Window, v1alpha1.DefaultContinuousWindow)
 }
 
 func orDefault(d metav1.Duration, otherwise time.Duration) time.Duration {

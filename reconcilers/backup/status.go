@@ -42,16 +42,19 @@ func (c *summary) status(ctx context.Context) error {
 	altered := slices.Clone(s.Conditions)
 	c.verdict()
 	c.judgeRecording()
-	c.Metrics.judged(c.backup, c.Condition(v1alpha1.ConditionReady))
 	c.Metrics.scheduled(c.backup, c.dueAt, c.trouble != nil && c.trouble.reason == v1alpha1.ReasonHibernated)
 	c.abnormal()
 	c.altered()
 	c.warnOfLowSpace()
+	c.reportRetention()
 	c.subject.reportVersions()
 	if c.seen != nil && c.seen.recordsErr == nil && len(c.seen.records) == 0 {
 		meta.RemoveStatusCondition(&s.Conditions, v1alpha1.ConditionMergeFailed)
 	}
-	c.Metrics.observeMerge(c.backup, c.Condition(v1alpha1.ConditionMergeFailed) != nil)
+	c.Metrics.observeConditions(c.backup)
+	if c.markerDoubt != nil {
+		c.poll(unwell)
+	}
 	c.AgainWithin(usual)
 	if !c.dueAt.IsZero() && c.trouble == nil && c.memory.get().snapshots.failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
@@ -154,14 +157,19 @@ func (c *summary) warnOfLowSpace() {
 		return
 	}
 	text := snapshot.RoomWarning(cmp.Or(c.Scratch, os.TempDir()), c.seen.Whole[0].PlainSize)
+	c.setWarning(v1alpha1.ConditionScratchSpaceLow, v1alpha1.ReasonDatabaseGrowing, text)
+}
+
+// setWarning sets a condition that is present only while it has a text, and records an event when it appears.
+func (c *summary) setWarning(kind, reason, text string) {
 	if text == "" {
-		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionScratchSpaceLow)
+		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, kind)
 		return
 	}
-	if c.Condition(v1alpha1.ConditionScratchSpaceLow) == nil {
-		c.Warn(v1alpha1.ConditionScratchSpaceLow, text)
+	if c.Condition(kind) == nil {
+		c.Warn(kind, text)
 	}
-	c.SetCondition(v1alpha1.ConditionScratchSpaceLow, true, v1alpha1.ReasonDatabaseGrowing, text)
+	c.SetCondition(kind, true, reason, text)
 }
 
 // recordReady records an event for a change of Ready.

@@ -38,7 +38,7 @@ func (c *taker) decide(context.Context) error {
 	}
 	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
 	if request := c.request(); request != c.backup.BackupStatus().ObservedBackupRequest {
-		d.request = request
+		d.request, d.retries = request, c.memory.get().retries
 	}
 	if r := c.recording; r != nil {
 		state := r.state()
@@ -88,7 +88,12 @@ func (c *taker) snapshot(ctx context.Context) error {
 		c.log.Info("the snapshot waits for the cluster to start", "why", conditions.Cut(err.Error(), maxLogged))
 		return c.awaitTransition()
 	}
-	c.memory.update(func(r *remembered) { r.snapshots = r.snapshots.after(c.Clock.Now(), err == nil) })
+	c.memory.update(func(r *remembered) {
+		r.snapshots = r.snapshots.after(c.Clock.Now(), err == nil)
+		if err != nil && c.due.request != "" {
+			r.retries = r.retries.after(c.due.request, c.Clock.Now())
+		}
+	})
 	if r := c.recording; r != nil {
 		r.locked(func() { r.snapshotFailed = err != nil })
 	}

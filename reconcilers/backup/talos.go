@@ -86,7 +86,6 @@ func (c *talosSubject) available(ctx context.Context) error {
 		return nil
 	case restore.Unusable(err):
 		c.markerDoubt = err
-		c.AgainWithin(unwell)
 		return nil
 	}
 	return c.failed(err)

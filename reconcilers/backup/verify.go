@@ -98,10 +98,13 @@ func (c *verifier) setAside(ctx context.Context, a changes.Archive, replay []cha
 			return err
 		}
 		_, err = c.store.Put(ctx, suspectPrefix+strings.TrimPrefix(s.Name, "changes-"), object)
-		if _ = object.Close(); err != nil { // It is only read.
-			return err
+		if _ = object.Close(); err == nil { // It is only read.
+			err = c.store.Delete(ctx, s.Name)
 		}
-		if err := c.store.Delete(ctx, s.Name); err != nil {
+		if err != nil { // The store may refuse deletions.
+			err = a.Withdraw(ctx, s)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -87,9 +87,15 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	return writeRanges(cmd.ErrOrStderr(), cmd.ErrOrStderr(), recordings)
 }
 
-// tellAltered says what others did to the snapshots in the store, and which cannot be merged.
+// tellAltered prints the conditions that put the listed snapshots at risk.
 func tellAltered(w io.Writer, b v1alpha1.Backup) {
-	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished, v1alpha1.ConditionMergeFailed} {
+	if c := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionRestoreReady); c != nil && c.Status != metav1.ConditionTrue {
+		fmt.Fprintf(w, "%s/%s: %s\n", b.GetNamespace(), b.GetName(), c.Message)
+	}
+	for _, kind := range []string{
+		v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished,
+		v1alpha1.ConditionMergeFailed, v1alpha1.ConditionRetentionFailed, v1alpha1.ConditionSnapshotsExpiring,
+	} {
 		if c := meta.FindStatusCondition(b.BackupStatus().Conditions, kind); c != nil && c.Status == metav1.ConditionTrue {
 			fmt.Fprintf(w, "%s/%s: %s\n", b.GetNamespace(), b.GetName(), c.Message)
 		}

@@ -119,6 +119,27 @@ groups:
     annotations:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }} cannot merge the two parts of a safety snapshot, so undoing that restore may fail.
       runbook: Check the backup's MergeFailed condition. Its message gives the cause. Quorate keeps both parts and retries, so do not delete them.
+  - alert: QuorateRestoreNotReady
+    expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_restore_not_ready or quorate_talosetcdbackup_restore_not_ready) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: The store of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} lacks something that a restore needs.
+      runbook: Check the backup's RestoreReady condition. Its message gives the cause and how to resolve it.
+  - alert: QuorateRetentionFailed
+    expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_retention_failed or quorate_talosetcdbackup_retention_failed) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} takes snapshots, but its retention does not work.
+      runbook: Check the backup's RetentionFailed condition. If the bucket is meant to refuse deletions, set spec.lifecycleExpirationDays.
+  - alert: QuorateSnapshotsExpiring
+    expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_snapshots_expiring or quorate_talosetcdbackup_snapshots_expiring) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: A lifecycle rule will soon delete snapshots of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} that no newer one replaces.
+      runbook: The backup's SnapshotsExpiring condition names the snapshots and the date. Copy them elsewhere, or wake a hibernated Etcd for a new snapshot.
   - alert: QuorateSnapshotsUnverified
     expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_unproved_snapshots or quorate_talosetcdbackup_unproved_snapshots) > 0
     for: 5m

@@ -147,7 +147,7 @@ func (h *history) checkContents() {
 func (h *history) checkRecorded(s status) error {
 	e, ranges := h.timeline.current(), s.Continuous.Ranges
 	isListed := len(ranges) > 0 && ranges[0].epoch == e && ranges[0].ToRevision == e.revision()
-	isHealthy := s.condition("Recording").Status == "True" && s.condition("Ready").Status == "True"
+	isHealthy := s.condition("Recording").Status == "True" && s.condition("Ready").Status == "True" && s.condition("RestoreReady").Status != "False"
 	return require(isListed && isHealthy, "at revision %d, the backup lists %v. Recording: %s Ready: %s", e.revision(), ranges, s.condition("Recording").Message, s.condition("Ready").Message)
 }
 

@@ -128,6 +128,8 @@ var attentionConditions = map[string]string{
 	v1alpha1.ConditionSnapshotsVanished: "has lost snapshots",
 	v1alpha1.ConditionScratchSpaceLow:   "is outgrowing the manager's disk",
 	v1alpha1.ConditionMergeFailed:       "cannot merge a safety snapshot",
+	v1alpha1.ConditionRetentionFailed:   "cannot apply its retention",
+	v1alpha1.ConditionSnapshotsExpiring: "has snapshots that expire soon",
 	v1alpha1.ConditionMarkerUnproved:    "has an untrusted restore marker",
 }
 
@@ -139,6 +141,9 @@ func attentionItems(o client.Object, conditions []metav1.Condition) (out []statu
 	for _, c := range conditions {
 		if what := attentionConditions[c.Type]; what != "" && c.Status == metav1.ConditionTrue && (!isHeld || c.Reason != v1alpha1.ReasonHeldByRestore) {
 			out = append(out, statusItem{state: state{warn, o.GetName() + " " + what}, Text: c.Message, Since: c.LastTransitionTime.Time})
+		}
+		if c.Type == v1alpha1.ConditionRestoreReady && c.Status == metav1.ConditionFalse {
+			out = append(out, statusItem{state: state{warn, o.GetName() + " is not ready for a restore"}, Text: c.Message, Since: c.LastTransitionTime.Time})
 		}
 	}
 	return out

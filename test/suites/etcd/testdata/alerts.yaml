@@ -15,6 +15,9 @@ tests:
   - {series: 'quorate_etcd_volume_space_low{namespace="shop", etcd="orders"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_etcd_data_disputed{namespace="shop", etcd="orders"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_etcd_data_overwritten{namespace="shop", etcd="orders"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcdbackup_restore_not_ready{namespace="shop", etcdbackup="hourly"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcdbackup_retention_failed{namespace="shop", etcdbackup="hourly"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcdbackup_snapshots_expiring{namespace="shop", etcdbackup="hourly"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_etcdbackup_merge_failed{namespace="shop", etcdbackup="hourly"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_taloscluster_quorate{namespace="factory", taloscluster="quay"}', values: 1x9 0x89 1x20}
   - {series: 'quorate_taloscluster_wrong_voters_members{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
@@ -33,6 +36,9 @@ tests:
     - {labels: '{alertname="QuorateTalosNoQuorum"}', value: 1}
     - {labels: '{alertname="QuorateTalosAlarm"}', value: 1}
     - {labels: '{alertname="QuorateTalosWrongVoters"}', value: 1}
+    - {labels: '{alertname="QuorateRestoreNotReady"}', value: 1}
+    - {labels: '{alertname="QuorateRetentionFailed"}', value: 1}
+    - {labels: '{alertname="QuorateSnapshotsExpiring"}', value: 1}
     - {labels: '{alertname="QuorateSlowDisk"}', value: 1}
     - {labels: '{alertname="QuorateVolumeSpaceLow"}', value: 1}
     - {labels: '{alertname="QuorateDataDisputed"}', value: 1}

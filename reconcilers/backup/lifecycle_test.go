@@ -1,0 +1,187 @@
+package backup
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// count returns how many calls have one of these names.
+func (w *world) count(names ...string) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(slices.DeleteFunc(slices.Clone(w.calls), func(call string) bool { return !slices.Contains(names, call) }))
+}
+
+func (w *safetyWorld) expireAfter(days int32) {
+	b := w.get()
+	b.Spec.LifecycleExpirationDays = days
+	must(w.t, w.api.Update(w.t.Context(), b))
+}
+
+// warns checks that a condition has some words, or that it is absent if they are empty.
+func (w *safetyWorld) warns(kind, words string) {
+	w.t.Helper()
+	if c := meta.FindStatusCondition(w.get().Status.Conditions, kind); (c == nil) != (words == "") || c != nil && !strings.Contains(c.Message, words) {
+		w.t.Errorf("%s is %+v, want %q", kind, c, words)
+	}
+}
+
+func TestRefusedDeletionsDoNotPreventTheVerification(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.broken["delete"], w.broken["remove"] = store.ErrDenied, store.ErrDenied
+		w.hours(3)
+		b := w.backup()
+		b.Status.Continuous.Verified = nil
+		must(t, w.api.Status().Update(t.Context(), b))
+		w.hours(1)
+		s := w.backup().Status
+		if s.Continuous.Verified == nil || !meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionReady) || !meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionRetentionFailed) {
+			t.Errorf("verified at %v, with %+v", s.Continuous.Verified, s.Conditions)
+		}
+	})
+}
+
+func TestOnlyAnEarlyExpiryRaisesAnAlarm(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		w.expireAfter(3)
+		for range 3 {
+			w.write(day)
+			w.run()
+		}
+		if w.lists("104 103 102 100"); w.count("delete", "remove") > 0 {
+			t.Errorf("Quorate has pruned: %v", w.calls)
+		}
+		all := w.get().Status.Snapshots
+		w.unstore(all[3].Name)
+		if w.run(); w.warned("") {
+			t.Errorf("an alarm after the stated age: %+v", w.get().Status.Conditions)
+		}
+		w.unstore(all[2].Name)
+		w.run()
+		w.warns(v1alpha1.ConditionSnapshotsVanished, all[2].Name)
+	})
+}
+
+func TestOnlyAnEarlyExpiryOfChangesRaisesAnAlarm(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		b := w.backup()
+		b.Spec.LifecycleExpirationDays = 1
+		must(t, w.api.Update(t.Context(), b))
+		w.hours(1)
+		w.r.recordings.end(talosKind, nightly) // A day of recording is slow to simulate.
+		w.write(day - 2*time.Hour)
+		w.reconcile()
+		w.hours(2)
+		w.took()
+		segments := w.named("changes-")
+		w.unstore(segments[3])
+		if w.reconcile(); w.warned("") {
+			t.Errorf("an alarm for a hole after the stated age: %+v", w.backup().Status.Conditions)
+		}
+		for _, name := range segments[:len(segments)-2] {
+			w.unstore(name)
+		}
+		if w.reconcile(); !w.warned(v1alpha1.EventChangesDamaged) {
+			t.Errorf("no alarm for the start of the window: %+v", w.backup().Status.Continuous)
+		}
+	})
+}
+
+func TestLastSnapshotIsReportedBeforeItExpires(t *testing.T) {
+	for name, stop := range map[string]func(*safetyWorld){
+		"hibernated": func(w *safetyWorld) {
+			w.etcd.Status.Replicas = 0
+			w.etcd.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonHibernated}}
+			must(w.t, w.api.Update(w.t.Context(), w.etcd))
+		},
+		"deleted":           func(w *safetyWorld) { w.remove(w.etcd) },
+		"snapshots fail":    func(w *safetyWorld) { w.broken["put"] = store.ErrDenied },
+		"store unreachable": func(w *safetyWorld) { w.broken["list"] = store.ErrUnreachable },
+	} {
+		t.Run(name, func(t *testing.T) {
+			beforeRestore(t, nil, func(w *safetyWorld) {
+				w.expireAfter(30)
+				stop(w)
+				w.write(22 * day)
+				w.run()
+				w.warns(v1alpha1.ConditionSnapshotsExpiring, "")
+				w.write(day)
+				w.run()
+				w.warns(v1alpha1.ConditionSnapshotsExpiring, w.get().Status.Snapshots[0].Name)
+				delete(w.broken, "list")
+				w.broken["put"] = store.ErrDenied
+				w.unstore(w.get().Status.Snapshots[0].Name)
+				w.write(8 * day)
+				w.run()
+				w.warns(v1alpha1.ConditionSnapshotsExpiring, "No snapshot is left")
+			})
+		})
+	}
+}
+
+func TestImportsAndEarlierEtcdsAreReportedBeforeTheyExpire(t *testing.T) {
+	at := metav1.NewTime(start)
+	status := &v1alpha1.TalosEtcdBackupStatus{
+		Snapshots:      []v1alpha1.Snapshot{{Name: "replaced in time", Time: at, Verified: &at}, {Name: "earlier", Time: at}, {Name: "older", Time: at}},
+		OtherSnapshots: []v1alpha1.Snapshot{{Name: "import", Time: at, Imported: true}, {Name: "derived", Time: at, DerivedFrom: "older"}},
+		EarlierEtcds:   []v1alpha1.EarlierEtcd{{Snapshot: "earlier"}},
+	}
+	got := lifecycle(10*day).expiring(status, start.Add(7*day), start.Add(6*day))
+	if len(got) != 2 || got[0].Name != "earlier" || got[1].Name != "import" {
+		t.Errorf("got %+v", got)
+	}
+	lost := Catalog{}.vanished(status.OtherSnapshots, v1alpha1.TalosEtcdBackupSpec{LifecycleExpirationDays: 10}, start.Add(6*day))
+	if !slices.Equal(lost, []string{"import"}) {
+		t.Errorf("lost are %v", lost)
+	}
+}
+
+func TestLifecycleConflicts(t *testing.T) {
+	for _, c := range []struct {
+		schedule        string
+		days, retention int32
+		stored          int
+		want            string
+	}{
+		{"@hourly", 2, 48, 0, ""},
+		{"@hourly", 90, 48, 2200, ""},
+		{"@hourly", 365, 48, 0, "accumulate"},
+		{"@hourly", 30, 48, 2301, "Check that the rule works"},
+		{"0 */6 * * *", 7, 48, 0, "leaves 28 of the 48"},
+		{"0 3 * * 1-5", 3, 1, 0, "up to 72h"},
+	} {
+		spec := v1alpha1.TalosEtcdBackupSpec{Schedule: c.schedule, Retention: c.retention, LifecycleExpirationDays: c.days, Continuous: &v1alpha1.ContinuousBackup{}}
+		if got := lifecycleOf(spec).conflict(spec, start, c.stored); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestPartsThatStayAreMergedOnce(t *testing.T) {
+	for days, warning := range map[int32]string{0: "spec.lifecycleExpirationDays", 30: ""} {
+		beforeRestore(t, nil, func(w *safetyWorld) {
+			w.expireAfter(days)
+			w.broken["delete"], w.broken["remove"] = store.ErrDenied, store.ErrDenied
+			w.saveBothParts()
+			w.end()
+			w.lists("103* 100")
+			w.warns(v1alpha1.ConditionRetentionFailed, warning)
+			before := w.count("get")
+			if w.run(); w.count("get") > before+1 { // The record is read.
+				t.Errorf("the merged snapshot was downloaded again: %v", w.calls)
+			}
+			w.write(time.Second)
+			w.saveBothParts()
+			w.end()
+			w.lists("106* 103* 100")
+		})
+	}
+}

@@ -1,0 +1,163 @@
+package backup
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const (
+	storeCheckTimeout = 30 * time.Second
+	// linkCheckEvery finds a change of the bucket's policy.
+	linkCheckEvery = time.Hour
+	// maxProbes bounds the probes in a row without a result. Each may leave an object.
+	maxProbes = 10
+)
+
+// storeCheck is the last result of checking what a restore needs from the store.
+type storeCheck struct {
+	// fingerprint identifies the store and the credentials.
+	fingerprint string
+	// result is the condition RestoreReady.
+	result metav1.Condition
+	at     time.Time
+	// failures counts the checks that have not passed.
+	failures patience
+}
+
+// repeatAt returns when the check is due again, or zero. A check that writes is not repeated once it has
+// a result, because a versioned or immutable bucket keeps what it writes.
+func (s storeCheck) repeatAt(writes bool) time.Time {
+	switch {
+	case writes && (s.result.Status != metav1.ConditionUnknown || s.failures.failures >= maxProbes):
+		return time.Time{}
+	case s.result.Status == metav1.ConditionTrue:
+		return s.at.Add(linkCheckEvery)
+	}
+	return s.failures.until()
+}
+
+// storeChecker is the part of a reconcile that sets the condition RestoreReady.
+type storeChecker struct {
+	*backupCycle
+	taker *taker
+}
+
+func (c *storeChecker) check(ctx context.Context) error {
+	checker, isRemote := c.store.(store.Checker)
+	if !isRemote || !c.mayCheck() {
+		return nil
+	}
+	// The key keeps a reader of the status from testing guesses at the credentials.
+	fingerprint := hex.EncodeToString(c.keys.Key.Tag("store check", checker.Fingerprint()))
+	last, writes := c.lastCheck(fingerprint), kindOf(c.backup) == talosKind
+
+	repeatAt := last.repeatAt(writes)
+	isDue := last.fingerprint == "" || !repeatAt.IsZero() && !c.Clock.Now().Before(repeatAt)
+	isRequested := c.taker.due.request != "" && last.result.Status != metav1.ConditionTrue
+	if isDue || c.took != "" && (!writes || isRequested) {
+		result := c.run(ctx, checker, writes)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if result.Status == metav1.ConditionFalse && result.Reason != last.result.Reason {
+			c.Warn(result.Reason, result.Message)
+		}
+		now := c.Clock.Now()
+		last = storeCheck{fingerprint, result, now, last.failures.after(now, result.Status == metav1.ConditionTrue)}
+		c.memory.update(func(r *remembered) { r.storeCheck = last })
+	}
+	if at := last.repeatAt(writes); !at.IsZero() {
+		c.poll(at.Sub(c.Clock.Now()))
+	}
+	if writes {
+		c.backup.BackupStatus().ProbedStore = fingerprint
+	}
+	c.SetConditionStatus(v1alpha1.ConditionRestoreReady, last.result.Status, last.result.Reason, last.result.Message)
+	return nil
+}
+
+// mayCheck is false while the store fails anyway, and while a restore or another change may be waiting for the status.
+func (c *storeChecker) mayCheck() bool {
+	if c.seen == nil || c.subject.request() != nil {
+		return false
+	}
+	return c.trouble == nil || !slices.Contains([]string{v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable}, c.trouble.reason)
+}
+
+// lastCheck returns the zero value unless this store was checked. The status outlasts a restart of the manager.
+func (c *storeChecker) lastCheck(fingerprint string) storeCheck {
+	if last := c.memory.get().storeCheck; last.fingerprint == fingerprint {
+		return last
+	}
+	result := c.Condition(v1alpha1.ConditionRestoreReady)
+	if result != nil && result.Status != metav1.ConditionUnknown && c.backup.BackupStatus().ProbedStore == fingerprint {
+		return storeCheck{fingerprint: fingerprint, result: *result}
+	}
+	return storeCheck{}
+}
+
+func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bool) metav1.Condition {
+	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
+	defer cancel()
+	var result metav1.Condition
+	if writes {
+		result = judgeProbe(c.store.Probe(ctx))
+	} else {
+		// Before the first snapshot, the response for a missing object shows whether the signature is accepted.
+		name := snapshot.SnapshotName(c.Clock.Now())
+		if newest := c.seen.newest(c.Clock.Now()); newest != nil {
+			name = newest.Name
+		}
+		result = judgeLink(checker.CheckLink(ctx, snapshot.MetaName(name)))
+	}
+	if result.Status != metav1.ConditionTrue {
+		result.Message += " To check again, run " + shell.Command("quorate", "backup", "now", kindOf(c.backup)+"/"+c.backup.GetName(), "-n", c.backup.GetNamespace()) + "."
+	}
+	return result
+}
+
+func judgeProbe(err error) metav1.Condition {
+	switch {
+	case err == nil:
+		return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonStoreChecked, Message: "The store supports the conditional writes that a restore needs."}
+	case errors.Is(err, store.ErrImmutable):
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonStoreImmutable,
+			Message: "A restore cannot start from this store, because its marker could not be overwritten or deleted. " +
+				"Allow both for the objects etcd-restore* and quorate-probe-*, or restore from a copy in another bucket."}
+	case errors.Is(err, store.ErrUnconditional):
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonNoConditionalWrites,
+			Message: "The store has no conditional writes, so it cannot exclude a second restore. " +
+				"Use another store, or pass --allow-unconditional-store to a restore and make sure that no other one runs."}
+	}
+	return unchecked("conditional writes", err)
+}
+
+func judgeLink(err error) metav1.Condition {
+	switch {
+	case err == nil:
+		return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonStoreChecked, Message: "The store accepts the signed links that a restore needs."}
+	case isStoreFailure(err) && !errors.Is(err, store.ErrUnreachable):
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonSignedLinkRefused,
+			Message: "A restore would fail, because its pods download the snapshot with a signed link: " + causeOf(err)}
+	}
+	return unchecked("signed links", err)
+}
+
+func unchecked(what string, err error) metav1.Condition {
+	reason := v1alpha1.ReasonStoreUnusable
+	if errors.Is(err, store.ErrUnreachable) {
+		reason = v1alpha1.ReasonStoreUnreachable
+	}
+	return metav1.Condition{Status: metav1.ConditionUnknown, Reason: reason, Message: fmt.Sprintf("Cannot check the %s that a restore needs: %s", what, causeOf(err))}
+}
