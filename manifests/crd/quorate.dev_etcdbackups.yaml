@@ -130,6 +130,40 @@ spec:
                 required:
                 - name
                 type: object
+              keep:
+                description: |-
+                  keep retains older snapshots beside the newest ones that retention counts.
+                  By default, it retains none.
+                properties:
+                  daily:
+                    description: daily is the number of days.
+                    format: int32
+                    maximum: 300
+                    minimum: 0
+                    type: integer
+                  monthly:
+                    description: monthly is the number of months.
+                    format: int32
+                    maximum: 300
+                    minimum: 0
+                    type: integer
+                  weekly:
+                    description: weekly is the number of weeks, which begin on Monday.
+                    format: int32
+                    maximum: 300
+                    minimum: 0
+                    type: integer
+                type: object
+              lifecycleExpirationDays:
+                description: |-
+                  lifecycleExpirationDays states the age at which a lifecycle rule of the
+                  bucket deletes objects. If it is set, Quorate prunes nothing, and warns
+                  before the rule deletes a snapshot that pruning would keep. Quorate does
+                  not create the rule.
+                format: int32
+                maximum: 3660
+                minimum: 1
+                type: integer
               objectStore:
                 description: objectStore is where snapshots are stored.
                 properties:
@@ -172,6 +206,13 @@ spec:
                       path-style URLs, for stores that require them. It is not needed if
                       endpoint is unset, as for AWS S3.
                     type: boolean
+                  kmsKeyID:
+                    description: |-
+                      kmsKeyID is the ID, alias or ARN of the KMS key, and implies aws:kms.
+                      Defaults to the store's default KMS key.
+                    maxLength: 2048
+                    pattern: ^[!-~]*$
+                    type: string
                   prefix:
                     description: |-
                       prefix is the path within the bucket, without a leading or trailing slash.
@@ -192,6 +233,15 @@ spec:
                     maxLength: 63
                     pattern: ^[-A-Za-z0-9._]*$
                     type: string
+                  serverSideEncryption:
+                    description: |-
+                      serverSideEncryption asks an S3 store to encrypt each new object with its
+                      own key (AES256) or with a KMS key (aws:kms). Quorate encrypts snapshots
+                      before the upload in any case.
+                    enum:
+                    - AES256
+                    - aws:kms
+                    type: string
                 required:
                 - bucket
                 type: object
@@ -202,6 +252,16 @@ spec:
                     to https://ACCOUNT.blob.core.windows.net. (backup-azure-endpoint)'
                   reason: FieldValueRequired
                   rule: '!has(self.provider) || self.provider != ''Azure'' || has(self.endpoint)'
+                - fieldPath: .serverSideEncryption
+                  message: 'This server-side encryption is refused: no snapshot could
+                    be stored. With spec.objectStore.kmsKeyID, set serverSideEncryption
+                    to aws:kms. For Azure, remove both fields, and configure the storage
+                    account. (store-encryption)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    has(self.provider) && self.provider == 'Azure'
+                    ? !has(self.serverSideEncryption) && !has(self.kmsKeyID)
+                    : !has(self.serverSideEncryption) || self.serverSideEncryption != 'AES256' || !has(self.kmsKeyID)
               recipients:
                 description: |-
                   recipients lists additional age public keys that snapshots are encrypted
@@ -254,6 +314,43 @@ spec:
                 duration(self.continuous.interval).getSeconds() >= 5 && duration(self.continuous.interval).getSeconds() <= 600 &&
                 duration(self.continuous.window) >= duration(self.continuous.interval) &&
                 duration(self.continuous.window).getSeconds() <= 20000 * duration(self.continuous.interval).getSeconds()
+            - fieldPath: .keep
+              message: 'Retaining more than 400 snapshots with spec.keep is refused:
+                the status could not list the oldest ones for a restore. Lower spec.retention
+                or the numbers in spec.keep. (keep-limit)'
+              reason: FieldValueInvalid
+              rule: |-
+                !has(self.keep) ||
+                self.retention + self.keep.?daily.orValue(0) + self.keep.?weekly.orValue(0) + self.keep.?monthly.orValue(0) <= 400
+            - fieldPath: .lifecycleExpirationDays
+              message: 'This spec.lifecycleExpirationDays is refused: so many objects
+                would accumulate that backups would stop. Hourly snapshots allow 90
+                days, and a continuous backup allows three days for each second of
+                its interval. Take snapshots less often, raise spec.continuous.interval,
+                or lower the age of the bucket''s rule and this field. (lifecycle-too-long)'
+              reason: FieldValueInvalid
+              rule: |-
+                !has(self.lifecycleExpirationDays) ||
+                (self.lifecycleExpirationDays <= 90 || !self.schedule.matches('^(@hourly|[^ ]+( +[*]){4})$')) &&
+                (!has(self.continuous) || self.lifecycleExpirationDays <= 3 * duration(self.continuous.interval).getSeconds())
+            - fieldPath: .lifecycleExpirationDays
+              message: 'This spec.lifecycleExpirationDays is refused: the bucket would
+                delete snapshots that spec.retention (48 by default), spec.keep or
+                spec.continuous.window needs. The window also needs the scheduled
+                snapshot before its start. Lower those fields, or raise the age of
+                the bucket''s rule and this field. (lifecycle-too-short)'
+              reason: FieldValueInvalid
+              rule: |-
+                !has(self.lifecycleExpirationDays) ||
+                (!has(self.keep) ||
+                  (!has(self.keep.daily) || self.keep.daily <= self.lifecycleExpirationDays) &&
+                  (!has(self.keep.weekly) || 7 * self.keep.weekly <= self.lifecycleExpirationDays) &&
+                  (!has(self.keep.monthly) || 30 * self.keep.monthly <= self.lifecycleExpirationDays)) &&
+                [self.schedule.matches('^(@weekly|[0-9]+ +[0-9]+ +[*] +[*] +[0-9A-Za-z]+$)') ? 168 :
+                  self.schedule.matches('^(@daily|[0-9]+ +[0-9]+ )') ? 24 :
+                  self.schedule.matches('^(@hourly|[0-9]+ )') ? 1 : 0].map(hours,
+                  self.retention * hours <= 24 * self.lifecycleExpirationDays &&
+                  (!has(self.continuous) || duration(self.continuous.window).getSeconds() + 3600 * hours <= 86400 * self.lifecycleExpirationDays))[0]
           status:
             default:
               observedGeneration: -1
@@ -547,6 +644,13 @@ spec:
                 maxItems: 500
                 type: array
                 x-kubernetes-list-type: atomic
+              probedStore:
+                description: |-
+                  probedStore is a fingerprint of the object store and the credentials whose
+                  conditional writes were last tested. The condition RestoreReady has the
+                  result.
+                maxLength: 64
+                type: string
               safety:
                 description: |-
                   safety is the progress of a safety snapshot that is taken in two parts. It

@@ -593,6 +593,13 @@ spec:
                               path-style URLs, for stores that require them. It is not needed if
                               endpoint is unset, as for AWS S3.
                             type: boolean
+                          kmsKeyID:
+                            description: |-
+                              kmsKeyID is the ID, alias or ARN of the KMS key, and implies aws:kms.
+                              Defaults to the store's default KMS key.
+                            maxLength: 2048
+                            pattern: ^[!-~]*$
+                            type: string
                           prefix:
                             description: |-
                               prefix is the path within the bucket, without a leading or trailing slash.
@@ -612,6 +619,15 @@ spec:
                               to us-east-1.
                             maxLength: 63
                             pattern: ^[-A-Za-z0-9._]*$
+                            type: string
+                          serverSideEncryption:
+                            description: |-
+                              serverSideEncryption asks an S3 store to encrypt each new object with its
+                              own key (AES256) or with a KMS key (aws:kms). Quorate encrypts snapshots
+                              before the upload in any case.
+                            enum:
+                            - AES256
+                            - aws:kms
                             type: string
                         required:
                         - bucket

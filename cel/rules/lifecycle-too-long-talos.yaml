@@ -1,0 +1,15 @@
+id: lifecycle-too-long-talos
+doc: The bucket's lifecycle rule must not leave a TalosEtcdBackup more objects than Quorate can list.
+resource: talosetcdbackups
+path: spec
+# The controller reports other schedules with too many snapshots.
+expression: |
+  !has(self.lifecycleExpirationDays) ||
+  (self.lifecycleExpirationDays <= 90 || !self.schedule.matches('^(@hourly|[^ ]+( +[*]){4})$')) &&
+  (!has(self.continuous) || self.lifecycleExpirationDays <= 3 * duration(self.continuous.interval).getSeconds())
+message: >-
+  This spec.lifecycleExpirationDays is refused: so many objects would accumulate that backups would stop. Hourly snapshots allow 90 days, and a continuous backup allows three days for each second of its interval. Take snapshots less often, raise spec.continuous.interval, or lower the age of the bucket's rule and this field. (lifecycle-too-long-talos)
+reason: FieldValueInvalid
+fieldPath: .lifecycleExpirationDays
+layers: [crd, webhook, vap]
+binds: everyone

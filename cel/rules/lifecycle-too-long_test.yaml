@@ -1,0 +1,24 @@
+rule: lifecycle-too-long
+defaults:
+  old: {spec: {etcdRef: {name: orders}, identityRef: {name: key}, schedule: '@hourly', objectStore: {bucket: backups}}}
+  message: >-
+    This spec.lifecycleExpirationDays is refused: so many objects would accumulate that backups would stop. Hourly snapshots allow 90 days, and a continuous backup allows three days for each second of its interval. Take snapshots less often, raise spec.continuous.interval, or lower the age of the bucket's rule and this field. (lifecycle-too-long)
+cases:
+- name: no lifecycle rule
+  patch: {spec: {continuous: {}}}
+  expect: allow
+- name: the defaults for 90 days
+  patch: {spec: {lifecycleExpirationDays: 90, continuous: {}}}
+  expect: allow
+- name: hourly snapshots for a day more
+  patch: {spec: {lifecycleExpirationDays: 91}}
+  expect: deny
+- name: the same by cron
+  patch: {spec: {lifecycleExpirationDays: 91, schedule: '17 * * * *'}}
+  expect: deny
+- name: daily snapshots for a year
+  patch: {spec: {lifecycleExpirationDays: 365, schedule: '0 3 * * *'}}
+  expect: allow
+- name: a short interval for too long
+  patch: {spec: {lifecycleExpirationDays: 16, continuous: {interval: 5s}}}
+  expect: deny
