@@ -2,21 +2,16 @@ package talos
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"hash/crc32"
 	"io"
 	"path"
 	"slices"
-	"strconv"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/snap/snappb"
-	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/etcd/raftsnap"
 )
 
 // raftSnapshotDir has etcd's Raft snapshots. They contain the membership and no keys.
@@ -86,58 +81,12 @@ func (n *Node) newestRaftSnapshot(ctx context.Context) (newest string, _ error) 
 }
 
 func parseVoters(file []byte) (Voters, error) {
-	var envelope snappb.Snapshot
-	if err := proto.Unmarshal(file, &envelope); err != nil {
-		return Voters{}, err
-	}
-	if len(envelope.GetData()) == 0 || envelope.GetCrc() != crc32.Checksum(envelope.GetData(), crc32.MakeTable(crc32.Castagnoli)) {
-		return Voters{}, errors.New("the snapshot is incomplete or damaged")
-	}
-	var snapshot raftpb.Snapshot
-	if err := proto.Unmarshal(envelope.GetData(), &snapshot); err != nil {
-		return Voters{}, err
-	}
-	listed, err := listedVoters(snapshot.GetData())
-	if err != nil {
-		return Voters{}, fmt.Errorf("decode the member list: %w", err)
-	}
-	counted := snapshot.GetMetadata().GetConfState().GetVoters()
-	if len(counted) > maxVoters || len(listed) > maxVoters {
+	found, err := raftsnap.Parse(file)
+	if len(found.Counted.Voters) > maxVoters || len(found.Listed.Voters) > maxVoters {
 		return Voters{}, errEndless
 	}
-	return Voters{Counted: slices.Sorted(slices.Values(counted)), Listed: listed}, nil
+	return Voters{Counted: found.Counted.Voters, Listed: found.Listed.Voters}, err
 }
 
 // maxVoters is more than any cluster has, and keeps the IDs short enough for a condition.
 const maxVoters = 16
-
-// storeNode is a key or a directory in the store of etcd's v2 API, which is the format of a snapshot's data.
-type storeNode struct {
-	Value    string
-	Children map[string]storeNode
-}
-
-func listedVoters(data []byte) (voters []uint64, _ error) {
-	var store struct{ Root storeNode }
-	if err := json.Unmarshal(data, &store); err != nil {
-		return nil, err
-	}
-	for name, member := range store.Root.Children["0"].Children["members"].Children {
-		id, err := strconv.ParseUint(name, 16, 64)
-		if err != nil {
-			return nil, errors.New("a member ID is invalid")
-		}
-		var attributes struct{ IsLearner bool }
-		if err := json.Unmarshal([]byte(member.Children["raftAttributes"].Value), &attributes); err != nil {
-			return nil, err
-		}
-		if !attributes.IsLearner {
-			voters = append(voters, id)
-		}
-	}
-	if len(voters) == 0 {
-		return nil, errors.New("it has no voter")
-	}
-	slices.Sort(voters)
-	return voters, nil
-}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/guard/rejoin/tombstone"
 	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/etcd/raftsnap"
 )
 
 // readRaftSnapshot returns the snapshot of an entry, or an empty one for index 0.
@@ -42,37 +43,27 @@ func readRaftSnapshot(dataDir string, index uint64) (*raftpb.Snapshot, error) {
 const maxCheckedSnapshot = 1 << 20
 
 // hasWrongVoters reports whether the newest Raft snapshot has other voters or learners than the member list
-// that is stored with them. It is false if there is no snapshot that can be read.
-func hasWrongVoters(dataDir string) bool {
-	paths, _ := filepath.Glob(filepath.Join(datadir.ToSnapDir(dataDir), "*.snap")) // Their names sort by term and index.
-	if len(paths) == 0 || disk.SizeOf(paths[len(paths)-1]) > maxCheckedSnapshot {
-		return false
+// that is stored with them. It is false before the first snapshot.
+func hasWrongVoters(dataDir string) (bool, error) {
+	dir := datadir.ToSnapDir(dataDir)
+	files, err := os.ReadDir(dir) // Their names sort by term and index.
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return false, err
 	}
-	snapshot, err := snap.Read(zap.NewNop(), paths[len(paths)-1])
-	store := v2store.New("/0", "/1")
-	if err != nil || store.Recovery(snapshot.GetData()) != nil {
-		return false
+	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return filepath.Ext(f.Name()) != ".snap" })
+	if len(files) == 0 {
+		return false, nil
 	}
-	members, err := store.Get("/0/members", false, false)
+	newest := filepath.Join(dir, files[len(files)-1].Name())
+	if disk.SizeOf(newest) > maxCheckedSnapshot {
+		return false, fmt.Errorf("the snapshot is larger than %d MiB", maxCheckedSnapshot>>20)
+	}
+	file, err := os.ReadFile(newest)
 	if err != nil {
-		return false
+		return false, err
 	}
-	config := snapshot.GetMetadata().GetConfState()
-	for _, node := range members.Node.Nodes {
-		var attributes tombstone.Member
-		stored, err := store.Get(node.Key+"/raftAttributes", false, false)
-		if err != nil || stored.Node.Value == nil || json.Unmarshal([]byte(*stored.Node.Value), &attributes) != nil {
-			return false
-		}
-		ids := config.GetVoters()
-		if attributes.IsLearner {
-			ids = config.GetLearners()
-		}
-		if !slices.Contains(ids, uint64(idOrZero(path.Base(node.Key)))) {
-			return true
-		}
-	}
-	return len(members.Node.Nodes) != len(config.GetVoters())+len(config.GetLearners())
+	found, err := raftsnap.Parse(file)
+	return found.IsContradictory(), err
 }
 
 // withMembership replaces the membership in a snapshot's data, which is a store of etcd's v2 API. Anything else in

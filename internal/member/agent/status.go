@@ -30,6 +30,8 @@ type StatusReport struct {
 	Unready string `json:"unready,omitempty"`
 	// WrongVoters is set if the voters in the member's newest Raft snapshot contradict the member list in it.
 	WrongVoters bool `json:"wrongVoters,omitempty"`
+	// VotersUnchecked is why that snapshot could not be read.
+	VotersUnchecked string `json:"votersUnchecked,omitempty"`
 }
 
 // AskStatus asks the agent at host:port why its member is not serving.
@@ -71,6 +73,7 @@ func (o *obstacles) report() StatusReport {
 	return StatusReport{Waiting: shortReason(o.waiting), PeerUnreachable: errors.Is(o.waiting, errPeerUnreachable), Unready: shortReason(o.unready)}
 }
 
+// shortReason does not use conditions.Cut, because that package would link the Kubernetes API types into the agent.
 func shortReason(err error) string {
 	if err == nil {
 		return ""
@@ -83,9 +86,14 @@ func (a *Agent) statusHandler(running bool) http.Handler {
 	return &cachedAnswer{keep: statusFor, read: func() any {
 		report := a.obstacles.report()
 		report.Name = a.Name
-		if c, _, err := a.load(); err == nil && running { // Until etcd runs, Prepare may still correct the voters.
-			report.WrongVoters = hasWrongVoters(c.DataDir)
+		if !running { // Until etcd runs, Prepare may still correct the voters.
+			return report
 		}
+		c, _, err := a.load()
+		if err == nil {
+			report.WrongVoters, err = hasWrongVoters(c.DataDir)
+		}
+		report.VotersUnchecked = shortReason(err)
 		return report
 	}}
 }
