@@ -106,6 +106,8 @@ type DataFinding struct {
 	Confirmed []uint64
 	// Groups lists which members have the same data, if that is Disputed.
 	Groups [][]uint64
+	// Agreeing lists the members whose data is Identical but not Confirmed, except for those known to be corrupt.
+	Agreeing []uint64
 }
 
 // JudgeData is CompareData for voters that may be copies of each other. etcd sends the leader's
@@ -120,6 +122,9 @@ func JudgeData(samples []DataSample, voters int, known DataHistory) DataFinding 
 	}
 	groups := groupsOf(slices.DeleteFunc(slices.Clone(samples), func(s DataSample) bool { return slices.Contains(known.Corrupt, s.ID) }))
 	f := DataFinding{DataVerdict: DataVerdict{Identical: verdict.Identical, Disputed: len(groups) > 1}}
+	if f.Identical && len(groups) == 1 {
+		f.Agreeing = idsOf(groups[0])
+	}
 	for i := 0; f.Disputed && i < len(groups); i++ {
 		f.Groups = append(f.Groups, idsOf(groups[i]))
 	}

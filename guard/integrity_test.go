@@ -62,7 +62,8 @@ func TestJudgeData(t *testing.T) {
 		"nothing is known":              {"aab", guard.DataHistory{}, disputed(ids{0, 1}, ids{2})},
 		"two copies against two":        {"abbaa", guard.DataHistory{Independent: ids{0, 1, 2}}, disputed(ids{0, 3, 4}, ids{1, 2})},
 		"two and their copies, and one": {"aabaa", guard.DataHistory{Independent: ids{0, 1, 2}}, guard.DataFinding{DataVerdict: guard.DataVerdict{Corrupt: ids{2}}, Confirmed: ids{0, 1, 3, 4}}},
-		"a copy, and one is down":       {"aa-", guard.DataHistory{Independent: ids{0}}, guard.DataFinding{DataVerdict: identical}},
+		"a copy, and one is down":       {"aa-", guard.DataHistory{Independent: ids{0}}, guard.DataFinding{DataVerdict: identical, Agreeing: ids{0, 1}}},
+		"the corrupt one agrees":        {"aa-", guard.DataHistory{Corrupt: ids{1}}, guard.DataFinding{DataVerdict: identical, Agreeing: ids{0}}},
 		"only the corrupt one differs":  {"ab-", guard.DataHistory{Corrupt: ids{1}}, guard.DataFinding{}},
 		"a copy of the corrupt one":     {"abb", guard.DataHistory{Independent: ids{0}, Corrupt: ids{1}}, disputed(ids{0}, ids{2})},
 	} {

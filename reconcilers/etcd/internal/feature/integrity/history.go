@@ -98,7 +98,7 @@ func historyOf(s *state.Observed) (h guard.DataHistory) {
 
 // withFinding returns the status after a finding. A dispute ends, and a corrupt member is cleared,
 // only if data was confirmed: members that agree may be copies, while the one that differs is down.
-func withFinding(s *state.Observed, f guard.DataFinding, samples []guard.DataSample) v1alpha1.RepairStatus {
+func withFinding(s *state.Observed, f guard.DataFinding) v1alpha1.RepairStatus {
 	found := *s.Etcd.Status.Repair.DeepCopy()
 	switch {
 	case f.Disputed:
@@ -110,16 +110,8 @@ func withFinding(s *state.Observed, f guard.DataFinding, samples []guard.DataSam
 		}
 		setDisputed(s, &found, false)
 		found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, func(id v1alpha1.HexID) bool { return slices.Contains(formatIDs(f.Confirmed), id) })
-	case f.Identical && found.DataDisputed: // A member can also change sides while the rest of its group is away.
-		var agreeing []uint64
-		for _, sample := range samples {
-			if !slices.Contains(found.CorruptMembers, etcdclient.FormatID(sample.ID)) {
-				agreeing = append(agreeing, sample.ID)
-			}
-		}
-		if groupsAmong(found.DataGroups, formatIDs(agreeing)) > 1 {
-			regroup(s, &found, [][]uint64{agreeing})
-		}
+	case groupsAmong(found.DataGroups, formatIDs(f.Agreeing)) > 1: // A member can also change sides while the rest of its group is away.
+		regroup(s, &found, [][]uint64{f.Agreeing})
 	}
 	return found
 }

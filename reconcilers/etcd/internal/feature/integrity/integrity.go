@@ -195,7 +195,7 @@ func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
 		last.hashedAt = s.Clock.Now()
 	}
 	recordIndependent(s, last, &r.Out.Status.Repair, finding.Confirmed)
-	next := withFinding(s, finding, samples)
+	next := withFinding(s, finding)
 	isNew := !equality.Semantic.DeepEqual(next, s.Etcd.Status.Repair) || len(newlyCorrupt(s, finding)) > 0
 	switch {
 	case !agreed && !finding.Disputed && hasAlarm(s): // Writes wait for a result.
