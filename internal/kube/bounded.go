@@ -3,6 +3,7 @@ package kube
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -38,6 +39,13 @@ const (
 func Weight(text []byte) int64 {
 	count := func(mark string) int { return bytes.Count(text, []byte(mark)) }
 	return int64(2*len(text) + 50*(count(",")+count("[")+count("{")) + 300*count(`{"`))
+}
+
+// MayBeOversized is false for an object that is well within the limit of a read. The margin is for the
+// differences between its encoding here and in the API server's response.
+func MayBeOversized(object any) bool {
+	text, err := json.Marshal(object)
+	return err != nil || Weight(text) > maxObject/2
 }
 
 func tooHeavy(what string, most int64) error {

@@ -79,6 +79,7 @@ type memory struct {
 	maintenance maintenance.Memory
 	recovery    recovery.Memory
 	room        room.Memory
+	oversized   oversizedMemory
 }
 
 // memoryOf starts afresh for a recreated Etcd, whose deletion no reconcile may have seen.

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"time"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -40,6 +41,11 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 	case e == nil:
 		return reconcile.Result{}, r.forget(ctx, request.NamespacedName)
 	}
+	return r.runSteps(ctx, parent, e)
+}
+
+// runSteps reconciles an Etcd that was just read. What has to outlast the deadline of ctx uses parent.
+func (r *Reconciler) runSteps(ctx, parent context.Context, e *v1alpha1.Etcd) (_ reconcile.Result, err error) {
 	f := r.newFeatures(e)
 	f.recovery.Source.Lifetime = parent
 	f.observe.ReadNamespace(ctx)
@@ -65,7 +71,7 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 		}
 	}
 	if isOverdue {
-		if err := r.limitInterruption(parent, request); err != nil {
+		if err := r.limitInterruption(parent, client.ObjectKeyFromObject(e)); err != nil {
 			f.out.Log.Info("cannot end the operations or resume the writes", "why", err.Error())
 		}
 	}
@@ -74,10 +80,10 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 
 // limitInterruption runs after reconciles that keep ending early. It reads the Etcd again, because a write of
 // status.recovery that seemed to fail may have been stored, and the writes must then stay stopped.
-func (r *Reconciler) limitInterruption(ctx context.Context, request reconcile.Request) error {
+func (r *Reconciler) limitInterruption(ctx context.Context, key client.ObjectKey) error {
 	ctx, cancel := context.WithTimeout(ctx, interruptionTimeout)
 	defer cancel()
-	e, err := cycle.Get[v1alpha1.Etcd](ctx, r.Live, request.NamespacedName)
+	e, err := cycle.Get[v1alpha1.Etcd](ctx, r.Live, key)
 	if e == nil {
 		return err
 	}
