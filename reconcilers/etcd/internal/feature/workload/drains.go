@@ -15,7 +15,7 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	s, found := r.State, r.State.Etcd.Status.Repair
 	isHolding := found.DataDisputed && desired.WantsPDB(s) && s.Replicas() > 0
 	if desired.WantsPDB(s) && (found.DataDisputed || !found.LastMismatch.IsZero()) {
-		if _, err := r.Apply.Apply(ctx, desired.PDB(s)); err != nil {
+		if err := r.syncPDB(ctx); err != nil {
 			return r.Out.Tolerate(err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -47,6 +48,9 @@ type Reconciler struct {
 	Canary  Canary
 	// ManagerNamespace is where the pods run that a NetworkPolicy admits as the manager.
 	ManagerNamespace string
+
+	// appliedPDB is the PDB that this reconcile has applied, or nil.
+	appliedPDB *policyv1.PodDisruptionBudget
 }
 
 // Sync applies all objects. A blocked removal holds back only the size, because a change of resources
@@ -57,11 +61,6 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 		return nil
 	}
 	objects := []client.Object{render.PeerService(s.Names), render.ClientService(s.Names)}
-	if desired.WantsPDB(s) {
-		objects = append(objects, desired.PDB(s))
-	} else if err := r.Out.Tolerate(r.deletePDB(ctx)); err != nil {
-		return err
-	}
 	if s.Names.HasOwnServiceAccount() {
 		objects = append(objects, render.ServiceAccount(s.Names))
 	}
@@ -69,6 +68,9 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 		if _, err := r.Apply.Apply(ctx, o); r.Out.Tolerate(err) != nil {
 			return err
 		}
+	}
+	if err := r.Out.Tolerate(r.syncPDB(ctx)); err != nil {
+		return err
 	}
 	if err := r.Out.Tolerate(r.syncNetworkPolicy(ctx)); err != nil {
 		return err
@@ -81,6 +83,22 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 		return r.Out.Tolerate(err)
 	}
 	return r.Out.Tolerate(r.syncStatefulSet(ctx))
+}
+
+// syncPDB applies the PDB a second time in a reconcile only if it has to change.
+func (r *Reconciler) syncPDB(ctx context.Context) error {
+	if !desired.WantsPDB(r.State) {
+		return r.deletePDB(ctx)
+	}
+	wanted := desired.PDB(r.State)
+	if equality.Semantic.DeepEqual(wanted, r.appliedPDB) {
+		return nil
+	}
+	if _, err := r.Apply.Apply(ctx, wanted); err != nil {
+		return err
+	}
+	r.appliedPDB = wanted
+	return nil
 }
 
 func (r *Reconciler) deletePDB(ctx context.Context) error {
