@@ -152,8 +152,13 @@ func (r *Reconciler) checkQuota(ctx context.Context, members []guard.Member) err
 // canReplaceMember reports whether a member can be spared now, and would get a volume of the new size.
 func canReplaceMember(s *state.Observed) bool {
 	return s.Etcd.Spec.Storage.OnResize == v1alpha1.ResizeReplace && s.Etcd.Status.ScaleOperation == nil && s.Replicas() >= 3 &&
-		diagnose.IsSteady(s) && len(diagnose.UnhealthyMembers(s)) == 0 && !s.Etcd.Status.Repair.DataDisputed &&
-		s.Set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().Cmp(render.VolumeSize(s.Etcd)) == 0
+		diagnose.IsSteady(s) && len(diagnose.UnhealthyMembers(s)) == 0 && !s.Etcd.Status.Repair.DataDisputed && hasCurrentPVCTemplate(s)
+}
+
+// hasCurrentPVCTemplate reports whether a successor would get the PVC of spec.storage, which is the one that was checked.
+func hasCurrentPVCTemplate(s *state.Observed) bool {
+	template := s.Set.Spec.VolumeClaimTemplates[0].Spec
+	return template.Resources.Requests.Storage().Cmp(render.VolumeSize(s.Etcd)) == 0 && ptr.Equal(template.StorageClassName, s.Etcd.Spec.Storage.Class)
 }
 
 // argoCDAnnotations keep Argo CD away from a PVC. If it tracks objects by the label
