@@ -168,6 +168,55 @@ func TestNoRestartIsAdvisedDuringADispute(t *testing.T) {
 	}
 }
 
+// Admission refuses the deletion of such a member's PVC.
+func TestNoReplacementIsAdvisedDuringADispute(t *testing.T) {
+	for name, harm := range map[string]func(*life){
+		"it crashes": func(l *life) { l.diskOf(2).damaged = true },
+		"it hangs":   func(l *life) { l.diskOf(2).frozenPod = l.pod(2).UID },
+		"it finds no node": func(l *life) {
+			l.claim(2).Spec.VolumeName = strandedVolume
+			l.mustDelete(l.pod(2))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := settledLife(t, 5)
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.AutoRepair = new(false) })
+			maps.Copy(l.withDatabase().hashes, map[string]uint32{"main-1": 11, "main-2": 11})
+			l.passFor(2 * checkInterval)
+			harm(l)
+			for range 20 {
+				if l.passFor(time.Minute); strings.Contains(l.allMessages(), "pvc/") {
+					t.Fatalf("the status advises deleting a PVC:\n%s", l.allMessages())
+				}
+			}
+			l.wantStatus("Do not delete PVC data-main-2")
+		})
+	}
+}
+
+// budgetReads counts the reads of the PDB, of which each attempt to apply it makes one.
+type budgetReads struct {
+	client.Client
+	count int
+}
+
+func (c *budgetReads) Get(ctx context.Context, key client.ObjectKey, into client.Object, options ...client.GetOption) error {
+	if _, isBudget := into.(*policyv1.PodDisruptionBudget); isBudget {
+		c.count++
+	}
+	return c.Client.Get(ctx, key, into, options...)
+}
+
+func TestUnchangedBudgetIsAppliedOnce(t *testing.T) {
+	l := settledLife(t, 3)
+	l.etcd().Status.Repair.LastMismatch = metav1.NewTime(l.clock.Now())
+	reads := &budgetReads{Client: l.apiStore}
+	l.r.Client = reads
+	if l.reconcileOnly(1); reads.count != 1 {
+		t.Errorf("the PDB was applied %d times", reads.count)
+	}
+}
+
 func TestPausedBudgetIgnoresAWaitingScaleOut(t *testing.T) {
 	l := settledLife(t, 3)
 	l.etcd().Status.Repair.LastMismatch = metav1.NewTime(l.clock.Now())
@@ -215,6 +264,9 @@ func TestMemberIsNotReplacedForAClassThatDoesNotExist(t *testing.T) {
 	check()
 	l.wantStatus("StorageClass standrad does not exist")
 	l.edit(func(s *v1alpha1.EtcdSpec) { s.Storage.Class = new(edits.OtherClass) })
+	if l.reconcileOnly(3); len(l.etcd().Status.RemovedMembers) > 0 {
+		l.fatal("a member is removed while the StatefulSet still has the mistyped class")
+	}
 	if l.passFor(10 * time.Minute); len(l.lacking()) > 0 {
 		l.fatal(l.lacking()[0].what)
 	}

@@ -3,6 +3,7 @@ package etcd
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -87,7 +88,7 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 		{"all volumes are empty", "empty empty empty", nil, "--without-undo", "To restore from a backup"},
 		{"the only data has a damaged log", "damaged empty empty", nil, "--without-undo", "the database there may be newer than any backup"},
 		{"a power failure has torn two logs", "up torn torn", nil, "--recover-quorum", "The agents of main-1, main-2 report ErrMembershipCheckFailed. Follow their messages first"},
-		{"two nodes are cordoned", "up pending pending", nil, recoverBoth, "Nothing is lost if the pods of main-1, main-2 can be scheduled"},
+		{"the nodes of two volumes are unknown", "up pending pending", nil, recoverBoth, "Nothing is lost if the pods of main-1, main-2 can be scheduled"},
 		{"the Etcd is paused", "up dead dead", func(e *v1alpha1.Etcd) { e.Spec.Paused = true }, recoverBoth, "unset spec.paused and run this command"},
 
 		{"all nodes are dead", "dead dead dead", nil, "", "Otherwise, create a new Etcd from a snapshot with spec.etcd.restoreFrom."},
@@ -124,6 +125,58 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnschedulableMajorityNeedsNoRecoveryWhileItsNodesAreReady(t *testing.T) {
+	for name, c := range map[string]struct {
+		change    func(*corev1.Node)
+		isAdvised bool
+	}{
+		"cordoned":  {func(n *corev1.Node) { n.Spec.Unschedulable = true }, false},
+		"full":      {func(n *corev1.Node) { n.Status.Allocatable = nil }, false},
+		"not ready": {func(n *corev1.Node) { n.Status.Conditions = nil }, true},
+		"replaced":  {func(n *corev1.Node) { *n = *readyNode("new-" + n.Name) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := healthyLifeWithTLS(t)
+			l.r.Recovery = true
+			l.bindVolumes()
+			put(l.apiStore, readyNode(l.pod(0).Spec.NodeName))
+			for _, i := range []int{1, 2} {
+				pod, node := l.pod(i), readyNode(l.pod(i).Spec.NodeName)
+				onNode := []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{node.Name}}}
+				one[*corev1.PersistentVolume](l.apiStore, l.claim(i).Spec.VolumeName).Spec.NodeAffinity = &corev1.VolumeNodeAffinity{
+					Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: onNode}}},
+				}
+				pod.Spec.NodeName, pod.Status = "", corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse}}}
+				c.change(node)
+				put(l.apiStore, node)
+			}
+			l.pod(0).Status.PodIP = "192.0.2.1"
+			l.r.agents = onlyAgent{l, "main-0"}
+			l.failCalls(errSilent)
+			for range 3 { // The later reconciles do not list the Nodes again.
+				l.reconcileOnly(1)
+				l.wantStatus("pod cannot be scheduled")
+				if said := l.allMessages(); strings.Contains(said, "recover") != c.isAdvised || (l.etcd().Status.RecoveryCommand != "") != c.isAdvised {
+					t.Fatalf("want a recovery to be advised: %t\n%s", c.isAdvised, said)
+				}
+			}
+		})
+	}
+}
+
+// onlyAgent lets the agent of one pod respond.
+type onlyAgent struct {
+	http.RoundTripper
+	pod string
+}
+
+func (a onlyAgent) RoundTrip(request *http.Request) (*http.Response, error) {
+	if !strings.HasPrefix(request.URL.Host, a.pod+".") {
+		return nil, errSilent
+	}
+	return a.RoundTripper.RoundTrip(request)
 }
 
 func TestAdvisedRestoreKeepsTheRecordedChanges(t *testing.T) {

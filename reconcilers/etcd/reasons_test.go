@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/testing/edits"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // withEvents answers every list of events with the same ones.
@@ -136,6 +137,8 @@ func TestStatusReadsTheReasons(t *testing.T) {
 		{"a failed correction of the voters", func(l *life) {
 			l.pod(1).Status.InitContainerStatuses[0].State.Terminated.Message = "WarnCorrectionFailed: the database and the log disagree\n"
 		}, []string{"VotersAtRisk CorrectionFailed: The agent of main-1 could not protect it", "the database and the log disagree", "(kubectl delete -n plant pod/main-1)"}, advice},
+		{"wrong voters in a ready pod that never restarted", func(l *life) { l.reportFromAgents(map[string]any{"wrongVoters": true}) },
+			[]string{"VotersAtRisk WrongVoters", "(kubectl delete -n plant pod/main-0)"}, advice},
 		{"an image without a version", func(l *life) {
 			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused, s.Etcd.Image = true, "registry.example.com/etcd:stable" })
 		}, []string{"VotersAtRisk VersionUnknown", "(registry.example.com/etcd:stable)", `-p '{"spec":{"etcd":{"version":"3.6.16"}}}')`}, advice},
@@ -199,6 +202,54 @@ func TestMembersThatServeNoReadsAreUnhealthy(t *testing.T) {
 		}
 		if healthy != c.healthy || l.isReady() || !meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionQuorate) {
 			t.Errorf("with %v unready, %d members are healthy, want %d and a quorum:\n%s", c.unready, healthy, c.healthy, l.allMessages())
+		}
+	}
+}
+
+func TestFailedCheckOfTheVotersDoesNotPass(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	check, unchecked := l.unchanged(0, 1, 2), map[string]any{"votersUnchecked": "permission denied"}
+	for i, c := range []struct {
+		report map[string]any
+		want   string
+	}{
+		{unchecked, "Unknown VotersUnchecked"},
+		{map[string]any{"wrongVoters": true}, "True WrongVoters"},
+		{unchecked, "True WrongVoters"},
+		{nil, ""},
+	} {
+		l.reportFromAgents(c.report)
+		l.passFor(2 * time.Minute)
+		got := ""
+		if found := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionVotersAtRisk); found != nil {
+			got = string(found.Status) + " " + found.Reason
+		}
+		if got != c.want {
+			t.Errorf("after report %d, VotersAtRisk is %q, want %q", i, got, c.want)
+		}
+		l.wantReady()
+	}
+	check()
+}
+
+func TestKillDoesNotRollBackOptions(t *testing.T) {
+	for _, c := range []struct {
+		exit       corev1.ContainerStateTerminated
+		isRejected bool
+	}{
+		{corev1.ContainerStateTerminated{ExitCode: 137, Reason: "OOMKilled"}, false},
+		{corev1.ContainerStateTerminated{ExitCode: 137, Reason: "Error"}, false},
+		{corev1.ContainerStateTerminated{ExitCode: 1, Message: "invalid value"}, true},
+	} {
+		l := healthyLifeWithTLS(t)
+		l.edit(func(s *v1alpha1.EtcdSpec) {
+			noError(t, json.Unmarshal([]byte(`{"snapshot-count":"1000"}`), &s.Etcd.Options))
+		})
+		metav1.SetMetaDataAnnotation(&l.pod(2).ObjectMeta, render.SpecOptionsAnnotation, l.now().Options().Hash())
+		l.crashLoop(c.exit)
+		l.reconcileOnly(1)
+		if got := l.etcd().Status.Options; (got.Rejected != "") != c.isRejected || len(got.Verified) > 0 {
+			t.Errorf("exit code %d (%s): got %+v, want a rollback: %t", c.exit.ExitCode, c.exit.Reason, got, c.isRejected)
 		}
 	}
 }

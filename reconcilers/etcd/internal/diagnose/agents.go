@@ -24,8 +24,8 @@ const (
 	failingAfter = 20 * time.Second
 )
 
-// NeedsAgentStatus reports whether the agent of a pod may know of a problem. A ready member can have the
-// wrong voters only if etcd has started without the agent's protection.
+// NeedsAgentStatus reports whether the agent of a pod may know of a problem. Even a ready member that has never
+// restarted can have the wrong voters, because a snapshot from the leader brings the leader's voters with it.
 func NeedsAgentStatus(s *state.Observed, pod *corev1.Pod) bool {
 	switch {
 	case pod.Status.PodIP == "" || !pod.DeletionTimestamp.IsZero() || isNodeNotReady(pod):
@@ -33,7 +33,7 @@ func NeedsAgentStatus(s *state.Observed, pod *corev1.Pod) bool {
 	case !conditions.IsPodReady(pod):
 		return s.Clock.Since(unreadySince(pod)) >= askAfter
 	}
-	return runsAffectedRelease(s) && (etcdStatus(pod).RestartCount > 0 || correctionFailure(pod) != "" || isReleaseUnknown(s))
+	return runsAffectedRelease(s)
 }
 
 // agentWait is what the agent waits for before it lets the member start.
@@ -103,6 +103,12 @@ func Voters(s *state.Observed) (reason, message string) {
 	}
 	if runsAffectedRelease(s) && isReleaseUnknown(s) {
 		return v1alpha1.ReasonVersionUnknown, Sentences("The members run etcd 3.6, and are not protected from its wrong voters", versionRemedy(s))
+	}
+	for i := range s.SetReplicas() {
+		if why := s.Agents[s.Names.Pod(i)].VotersUnchecked; why != "" && runsAffectedRelease(s) {
+			return v1alpha1.ReasonVotersUnchecked, Sentences("The agent of "+s.Names.Pod(i)+" cannot check the voters in its Raft snapshot: "+why,
+				"Quorate keeps trying. If this lasts, check the member's volume, and compare the member list with the last voters= line in the log of container etcd")
+		}
 	}
 	return "", ""
 }

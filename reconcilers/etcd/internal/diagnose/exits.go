@@ -33,6 +33,9 @@ func wasKilled(exit *corev1.ContainerStateTerminated) bool {
 	return exit.Reason == reasonOOMKilled || exit.ExitCode == exitKilled
 }
 
+// WasEtcdKilled reports whether etcd in a pod last ended with a kill, as it does for lack of memory.
+func WasEtcdKilled(pod *corev1.Pod) bool { return wasKilled(lastExit(etcdStatus(pod))) }
+
 // LastExit returns the exit code and the last error of a container that has terminated before.
 func LastExit(c corev1.ContainerStatus) string {
 	last := lastExit(c)
@@ -96,7 +99,7 @@ func isVolumeFull(c corev1.ContainerStatus) bool {
 var aboutData = regexp.MustCompile(`(?i)\bwal|\bsnap|backend|bolt|database|corrupt|^panic: |member count is unequal|already been bootstrapped`)
 
 // MayBeDamaged reports whether the last exit of etcd in a pod may be due to its data. It only selects advice:
-// nobody is told to give up a volume after a kill, or after an error about something else.
+// the status does not advise giving up a volume after a kill, or after an error about something else.
 func MayBeDamaged(pod *corev1.Pod) bool {
 	c := etcdStatus(pod)
 	exit := lastExit(c)

@@ -108,7 +108,7 @@ func NextStep(s *state.Observed) Advice {
 
 // losses groups the members that have, or may have, their data.
 type losses struct {
-	// gone have lost their nodes, or have none that they can run on. nodes are the lost nodes.
+	// gone have lost their nodes, or no ready node is known that can mount their volumes. nodes are the lost nodes.
 	gone, nodes []string
 	// silent do not report their volumes for another reason, which a person can fix without loss.
 	silent []string
@@ -122,7 +122,7 @@ type losses struct {
 
 func countLosses(s *state.Observed) (l losses) {
 	// Full nodes are no reason to give up all data. But the scheduler names one obstacle per node, so they may
-	// hide that a volume's node is gone, and a recovery from a survivor stays on offer.
+	// hide that a volume's node is gone, and a recovery from a survivor stays on offer unless that node was found.
 	hasSurvivor := slices.ContainsFunc(s.Etcd.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State == v1alpha1.DiskLog })
 	for _, d := range s.Etcd.Status.Disks {
 		ordinal, _ := s.Names.Ordinal(d.Name)
@@ -141,7 +141,8 @@ func countLosses(s *state.Observed) (l losses) {
 			if l.gone = append(l.gone, d.Name); !slices.Contains(l.nodes, pod.Spec.NodeName) {
 				l.nodes = append(l.nodes, pod.Spec.NodeName)
 			}
-		case !hasSurvivor && lacksCapacity(pod) && !strings.Contains(strings.ToLower(Unschedulable(pod).Message), "volume"):
+		case slices.Contains(s.Mountable, d.Name),
+			!hasSurvivor && lacksCapacity(pod) && !strings.Contains(strings.ToLower(Unschedulable(pod).Message), "volume"):
 			l.silent = append(l.silent, d.Name)
 		case Unschedulable(pod) != nil && !isRetained && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor:
 			l.gone, l.unscheduled = append(l.gone, d.Name), append(l.unscheduled, d.Name)

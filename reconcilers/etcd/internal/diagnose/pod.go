@@ -133,3 +133,15 @@ func describeCrash(c corev1.ContainerStatus) string {
 func ReplaceCommand(n render.Names, ordinal int) string {
 	return shell.Command("kubectl", "delete", "-n", n.Etcd.Namespace, "pvc/"+n.PVC(ordinal), "pod/"+n.Pod(ordinal))
 }
+
+// ReplaceHold takes the place of any advice with ReplaceCommand while admission refuses that command. Otherwise it is empty.
+func ReplaceHold(s *state.Observed, ordinal int) string {
+	if m, listed := s.Member(ordinal); !listed || !s.MayHaveOnlyGoodCopy(m) {
+		return ""
+	}
+	hold := "Do not delete PVC " + s.Names.PVC(ordinal) + " while the members have different data, because it may have the only good copy."
+	if s.AwaitsDataChoice() {
+		hold += " Choose the data to keep first."
+	}
+	return hold
+}

@@ -32,7 +32,7 @@ func PodProblem(s *state.Observed, pod *corev1.Pod) Problem {
 		return Problem{Text: "pod is terminating"}
 	}
 	if rejected := Unschedulable(pod); rejected != nil {
-		return Problem{"pod cannot be scheduled: " + rejected.Message, schedulingRemedy(pod)}
+		return Problem{"pod cannot be scheduled: " + rejected.Message, schedulingRemedy(s, pod)}
 	}
 	if result := AgentResult(pod); result.Text != "" {
 		return Problem{WithoutIDs(result.Text), agentRemedy(s, result.Cause)}
@@ -57,8 +57,11 @@ func PodProblem(s *state.Observed, pod *corev1.Pod) Problem {
 	return Problem{}
 }
 
-func schedulingRemedy(pod *corev1.Pod) string {
+func schedulingRemedy(s *state.Observed, pod *corev1.Pod) string {
 	remedy := "Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage"
+	if slices.Contains(s.Mountable, pod.Name) {
+		remedy = "A ready node can still mount the volume, so do not delete the PVC, and uncordon that node if it is cordoned. " + remedy
+	}
 	if requests := resourcesOf(pod, render.EtcdContainer).Requests; len(requests) > 0 && lacksCapacity(pod) {
 		remedy += fmt.Sprintf(". In spec.pod.resources.requests, cpu is %s and memory is %s", describeAmount(requests.Cpu()), describeAmount(requests.Memory()))
 	}
@@ -160,7 +163,7 @@ func CrashRemedy(s *state.Observed, ordinal int) string {
 	if pod := s.Pod(ordinal); !MayBeDamaged(pod) {
 		return WithPeriod(crashRemedy(s, pod, etcdStatus(pod)))
 	}
-	return "If its logs show a damaged disk, replace the member, which the quorum can spare: " + ReplaceCommand(s.Names, ordinal)
+	return cmp.Or(ReplaceHold(s, ordinal), "If its logs show a damaged disk, replace the member, which the quorum can spare: "+ReplaceCommand(s.Names, ordinal))
 }
 
 // agentRemedy is for when the controller cannot replace the member. The other causes go away by
@@ -272,7 +275,7 @@ func strandedRemedy(s *state.Observed) string {
 	for i := range s.Replicas() {
 		m, _ := s.Member(i)
 		isAwaited := !m.Started || s.IsRejoining()
-		if !isAwaited || !IsStranded(s, i) {
+		if !isAwaited || !IsStranded(s, i) || ReplaceHold(s, i) != "" {
 			continue
 		}
 		command := ReplaceCommand(s.Names, i)

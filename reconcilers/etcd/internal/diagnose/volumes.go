@@ -122,5 +122,8 @@ func howToReplace(s *state.Observed, ordinal int) string {
 	if n := s.Replicas(); guard.Quorum(n) == n {
 		return "To replace a PVC, scale out to three members first, because it may hold the only copy of the data."
 	}
+	if hold := ReplaceHold(s, ordinal); hold != "" {
+		return hold
+	}
 	return fmt.Sprintf("Replace one member at a time, while the Etcd is Ready: %s.", ReplaceCommand(s.Names, ordinal))
 }

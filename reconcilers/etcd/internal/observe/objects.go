@@ -20,10 +20,11 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Memory has the time of the last event about an expiring certificate, and what was last read about each pod.
+// Memory has the time of the last event about an expiring certificate, and what was last read about each pod and its volume.
 type Memory struct {
 	expiryWarnedAt time.Time
 	reasons        [render.MaxOrdinals]reasons
+	mountable      [render.MaxOrdinals]mountable
 }
 
 // Observer reads the state of one Etcd.
@@ -111,6 +112,8 @@ func (o *Observer) RefreshStatefulSet(ctx context.Context) (err error) {
 // client-go's default rate limiter). An older failure has not been repeated.
 const eventMaxAge = 20 * time.Minute
 
+const reasonFailedCreate = "FailedCreate"
+
 // readPodCreationFailure finds out why a pod is missing, such as an exceeded ResourceQuota. The
 // StatefulSet controller reports that only in events. The reconcile can go on without the answer.
 func (o *Observer) readPodCreationFailure(ctx context.Context) {
@@ -123,21 +126,13 @@ func (o *Observer) readPodCreationFailure(ctx context.Context) {
 	}
 	var list eventsv1.EventList
 	err := o.Live.List(ctx, &list, client.InNamespace(s.Etcd.Namespace), client.MatchingFields{
-		"regarding.kind": "StatefulSet", "regarding.name": s.Set.Name, "reason": "FailedCreate",
+		"regarding.kind": "StatefulSet", "regarding.name": s.Set.Name, "reason": reasonFailedCreate,
 	})
 	if err != nil {
 		o.Out.Log.V(1).Info("cannot list the StatefulSet's events", "why", err.Error())
 		return
 	}
-	s.PodCreationFailure = latestWarning(list.Items, s.Set, s.Clock.Now().Add(-eventMaxAge))
-}
-
-// latestWarning returns the note of the newest warning about a StatefulSet after a time.
-func latestWarning(list []eventsv1.Event, set *appsv1.StatefulSet, since time.Time) (note string) {
-	for _, e := range list {
-		if at := lastSeen(e); e.Type == corev1.EventTypeWarning && e.Regarding.UID == set.UID && at.After(since) {
-			note, since = e.Note, at
-		}
+	if e := newestEvent(list.Items, s.Set.UID, reasonFailedCreate); s.Clock.Since(e.At) < eventMaxAge {
+		s.PodCreationFailure = e.Note
 	}
-	return note
 }

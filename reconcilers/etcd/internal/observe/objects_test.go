@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -9,12 +10,28 @@ import (
 	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	clocktesting "k8s.io/utils/clock/testing"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-func TestLatestWarning(t *testing.T) {
+type eventLister struct {
+	client.Reader
+	events []eventsv1.Event
+}
+
+func (l eventLister) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
+	into.(*eventsv1.EventList).Items = l.events
+	return nil
+}
+
+func TestPodCreationFailure(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	event := func(kind string, uid types.UID, note string, change func(*eventsv1.Event)) eventsv1.Event {
-		e := eventsv1.Event{Type: kind, Note: note, Regarding: corev1.ObjectReference{UID: uid}}
+	event := func(reason string, uid types.UID, note string, change func(*eventsv1.Event)) eventsv1.Event {
+		e := eventsv1.Event{Reason: reason, Note: note, Regarding: corev1.ObjectReference{UID: uid}}
 		change(&e)
 		return e
 	}
@@ -28,7 +45,7 @@ func TestLatestWarning(t *testing.T) {
 			e.Series = &eventsv1.EventSeries{LastObservedTime: metav1.NewMicroTime(at(minutes).Time)}
 		}
 	}
-	const warning, normal = corev1.EventTypeWarning, corev1.EventTypeNormal
+	const warning, normal = "FailedCreate", "SuccessfulCreate"
 	for _, c := range []struct {
 		name   string
 		events []eventsv1.Event
@@ -43,7 +60,13 @@ func TestLatestWarning(t *testing.T) {
 		{"the newest", []eventsv1.Event{event(warning, "a", "first", told(1)), event(warning, "a", "last", series(3)), event(warning, "a", "second", told(2))}, "last"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := latestWarning(c.events, &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{UID: "a"}}, noon); got != c.want {
+			e := &v1alpha1.Etcd{}
+			s := &state.Observed{
+				Etcd: e, Names: render.Names{Etcd: e}, Clock: clocktesting.NewFakePassiveClock(noon.Add(eventMaxAge)),
+				Set: &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{UID: "a"}, Spec: appsv1.StatefulSetSpec{Replicas: new(int32(1))}},
+			}
+			(&Observer{State: s, Live: eventLister{events: c.events}}).readPodCreationFailure(t.Context())
+			if got := s.PodCreationFailure; got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})

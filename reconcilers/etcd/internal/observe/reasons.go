@@ -82,7 +82,8 @@ func (o *Observer) askAgent(ctx context.Context, ordinal int, known *reasons) {
 	}
 	if s.Clock.Since(known.reportAt) >= interval {
 		known.reportAt = s.Clock.Now()
-		if report, err := o.Remote.StatusReport(ctx, ordinal); err == nil { // A missed answer disproves nothing.
+		if report, err := o.Remote.StatusReport(ctx, ordinal); err == nil { // Neither a missed answer nor a failed check disproves anything.
+			report.WrongVoters = report.WrongVoters || report.VotersUnchecked != "" && known.report.WrongVoters
 			known.report = report
 		}
 	}
@@ -106,6 +107,7 @@ func (o *Observer) readPodEvents(ctx context.Context, ordinal int) (found state.
 		events, err = o.listEvents(ctx, "PersistentVolumeClaim", pvc.Name)
 		found.Obstacle = newestEvent(events, pvc.UID, state.ReasonProvisioningFailed)
 	}
+	found.Disruption.Note, found.Obstacle.Note = conditions.Cut(found.Disruption.Note, maxNote), conditions.Cut(found.Obstacle.Note, maxNote)
 	return found, err
 }
 
@@ -119,7 +121,7 @@ func (o *Observer) listEvents(ctx context.Context, kind, name string) ([]eventsv
 func newestEvent(list []eventsv1.Event, uid types.UID, reasons ...string) (newest state.Event) {
 	for _, e := range list {
 		if at := lastSeen(e); slices.Contains(reasons, e.Reason) && (uid == "" || e.Regarding.UID == uid) && at.After(newest.At) {
-			newest = state.Event{Reason: e.Reason, Note: conditions.Cut(e.Note, maxNote), At: at}
+			newest = state.Event{Reason: e.Reason, Note: e.Note, At: at}
 		}
 	}
 	return newest

@@ -124,6 +124,13 @@ func CanMount(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 	return matches || err != nil
 }
 
+// IsNodeReady reports whether a node's condition Ready is True.
+func IsNodeReady(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
+}
+
 // WhyNotOn says what keeps the scheduler from giving a node to a pod, or is empty. members are the
 // Etcd's other pods. It checks neither volumes nor free CPU and memory.
 func WhyNotOn(node *corev1.Node, pod *corev1.Pod, members []corev1.Pod) string {
@@ -134,9 +141,7 @@ func WhyNotOn(node *corev1.Node, pod *corev1.Pod, members []corev1.Pod) string {
 	if _, repels := untolerated(corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}); repels && node.Spec.Unschedulable {
 		return "is cordoned"
 	}
-	if !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	}) {
+	if !IsNodeReady(node) {
 		return "is not ready"
 	}
 	if taint, repels := untolerated(node.Spec.Taints...); repels {

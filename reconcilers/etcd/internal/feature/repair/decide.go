@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -44,8 +45,13 @@ type facts struct {
 	// repeats counts the earlier repairs of this member within repeatWindow deadlines.
 	repeats map[v1alpha1.RepairAction]int
 	enabled bool
-	// command replaces the member by hand.
-	command string
+	// command replaces the member by hand. hold says why nobody may do that now, or is empty.
+	command, hold string
+}
+
+// advise puts the command into a sentence, unless the replacement is held.
+func (f facts) advise(sentence string) string {
+	return cmp.Or(f.hold, fmt.Sprintf(sentence, f.command))
 }
 
 const (
@@ -78,13 +84,15 @@ func decide(f facts) decision {
 	case f.symptom == unreachable:
 		return wait("Pod %s is ready, so only the manager cannot reach it, and Quorate does not repair it. Check the network between them.", f.name)
 	case f.symptom == nodeOff:
-		return decision{needsPerson: late, waits: !late, text: fmt.Sprintf("The node of member %s is not ready, and Quorate waits for it. If it is gone for good, replace the member: %s --force", f.name, f.command)}
+		return decision{needsPerson: late, waits: !late, text: fmt.Sprintf("The node of member %s is not ready, and Quorate waits for it. %s",
+			f.name, f.advise("If it is gone for good, replace the member: %s --force"))}
 	case f.symptom == unschedulable && f.nodeAbsentFor >= 0:
 		return f.decideAbsentNode()
 	case f.symptom == unschedulable && f.unlisted: // Most often there are too few nodes, as the diagnosis says.
 		return decision{}
 	case f.symptom == unschedulable && late:
-		return decision{needsPerson: true, text: fmt.Sprintf("Member %s cannot be scheduled. If no node that can mount its volume will come back, replace the member: %s", f.name, f.command)}
+		return decision{needsPerson: true, text: fmt.Sprintf("Member %s cannot be scheduled. %s",
+			f.name, f.advise("If no node that can mount its volume will come back, replace the member: %s"))}
 	case f.symptom == busy:
 		return wait("Member %s is catching up or defragmenting, and Quorate waits for it.", f.name)
 	case f.symptom != hanging && f.symptom != crashing:
@@ -94,7 +102,8 @@ func decide(f facts) decision {
 	case f.symptom == hanging && !f.restarted && late:
 		return f.act(v1alpha1.RepairRestart, fmt.Sprintf("etcd has not responded for %s", f.deadline))
 	case f.symptom == hanging && late:
-		return decision{needsPerson: true, text: fmt.Sprintf("Member %s is still unhealthy after a restart, and its volume shows no damage. Check its logs and its network, or replace the member: %s", f.name, f.command)}
+		return decision{needsPerson: true, text: fmt.Sprintf("Member %s is still unhealthy after a restart, and its volume shows no damage. %s",
+			f.name, f.advise("Check its logs and its network, or replace the member: %s"))}
 	case f.symptom == hanging && !f.restarted && f.enabled:
 		return wait("Quorate will restart pod %s if its member stays unhealthy for %s.", f.name, f.deadline)
 	case f.symptom == crashing && !late && f.enabled:
@@ -128,6 +137,6 @@ func (f facts) act(action v1alpha1.RepairAction, why string) decision {
 	default:
 		return decision{action: action, text: why}
 	}
-	return decision{needsPerson: true, text: fmt.Sprintf("Member %s needs a repair: %s. Quorate does not %s it, because %s. To replace the member, run: %s",
-		f.name, why, strings.ToLower(string(action)), obstacle, f.command)}
+	return decision{needsPerson: true, text: fmt.Sprintf("Member %s needs a repair: %s. Quorate does not %s it, because %s. %s",
+		f.name, why, strings.ToLower(string(action)), obstacle, f.advise("To replace the member, run: %s"))}
 }

@@ -3,6 +3,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -186,7 +187,7 @@ func factsOf(s *state.Observed, ordinal int, hasFreeNode bool) facts {
 	}
 	f := facts{
 		name: pod.Name, unlisted: !listed, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
-		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal),
+		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal), hold: diagnose.ReplaceHold(s, ordinal),
 	}
 	starts := []time.Time{since, pod.CreationTimestamp.Time}
 	if quorate := s.Condition(v1alpha1.ConditionQuorate); quorate != nil && quorate.Status == metav1.ConditionTrue {
@@ -256,8 +257,9 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	mayBeOnlyCopy := s.IsCorrupt(m) || status.DataDisputed || !m.Started && diagnose.IsStranded(s, ordinal)
 	if d.action == v1alpha1.RepairReplace && mayBeOnlyCopy {
 		if err := r.keepVolume(ctx, ordinal); err != nil {
-			r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data: %s "+
-				"To replace the member and lose that data, run: %s", pod.Name, d.text, conditions.Sentence(err), diagnose.ReplaceCommand(s.Names, ordinal)))
+			advice := cmp.Or(diagnose.ReplaceHold(s, ordinal), "To replace the member and lose that data, run: "+diagnose.ReplaceCommand(s.Names, ordinal))
+			r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data: %s %s",
+				pod.Name, d.text, conditions.Sentence(err), advice))
 			return nil
 		}
 	}

@@ -185,7 +185,7 @@ func (r *Reconciler) awaitLastPod(name string) {
 func awaitedMessage(s *state.Observed, name string) string {
 	ordinal, _ := s.Names.Ordinal(name)
 	disk := ""
-	if pod := s.Pod(ordinal); pod != nil && diagnose.EtcdCrash(s, pod) != "" && diagnose.MayBeDamaged(pod) && s.CanSpare(ordinal) {
+	if pod := s.Pod(ordinal); pod != nil && diagnose.EtcdCrash(s, pod) != "" && diagnose.MayBeDamaged(pod) && s.CanSpare(ordinal) && diagnose.ReplaceHold(s, ordinal) == "" {
 		disk = "; if the member's disk is damaged, replace the member: " + diagnose.ReplaceCommand(s.Names, ordinal)
 	}
 	return fmt.Sprintf("The rolling update is waiting for pod %s%s. No other pod is updated until this pod is ready. If the change is faulty, correct it%s.",

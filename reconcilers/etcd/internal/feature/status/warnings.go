@@ -36,6 +36,10 @@ func (r *Reconciler) setVotersAtRisk() {
 		r.Out.RemoveConditions(v1alpha1.ConditionVotersAtRisk)
 		return
 	}
+	if reason == v1alpha1.ReasonVotersUnchecked { // It gets no event, because etcd may just be writing the snapshot.
+		r.Out.SetConditionStatus(v1alpha1.ConditionVotersAtRisk, metav1.ConditionUnknown, reason, message)
+		return
+	}
 	if before := r.State.Condition(v1alpha1.ConditionVotersAtRisk); before == nil || before.Reason != reason {
 		r.Out.Warn(v1alpha1.EventVotersAtRisk, message)
 	}

@@ -57,6 +57,7 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 		}
 	})
 	r.findRecordedChanges(ctx)
+	r.Observe.ReadMountable(ctx)
 	if text := diagnose.LostVolumes(s); text != "" {
 		r.Out.FailFirst(v1alpha1.ErrVolumesLost, text)
 	}
