@@ -32,11 +32,13 @@ import (
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
-// TalosOptions say how the nodes of a Talos cluster find each other.
+// TalosOptions say how the nodes of a Talos cluster find and reach each other.
 type TalosOptions struct {
 	// Endpoint is the address of the cluster endpoint: a node's, or TalosHub for the load balancer.
 	Endpoint  string
 	Discovery bool
+	// ControlPlaneDocuments are further YAML documents for the configuration of the control plane nodes.
+	ControlPlaneDocuments string
 }
 
 // Talos is a cluster of real Talos nodes: n1 to n3 are control planes, and n4 is a worker. It has no
@@ -91,6 +93,7 @@ func (t *Talos) install(n *TalosNode, options TalosOptions) error {
 	values := map[string]any{
 		"Name": n.Name, "Address": n.Address, "Worker": n.Worker, "Hub": TalosHub, "Endpoint": options.Endpoint, "Discovery": options.Discovery,
 		"Kubernetes": n.site.Kubernetes, "Secrets": t.secrets, "ServiceAccountKey": encode(t.secrets.Certs.K8sServiceAccount.Key),
+		"Documents": options.ControlPlaneDocuments,
 		"Authority": func(ca *x509.PEMEncodedCertificateAndKey) string {
 			if n.Worker {
 				return fmt.Sprintf("{crt: %s}", encode(ca.Crt))
@@ -118,6 +121,24 @@ func (t *Talos) Admin(ctx context.Context, address string) (*talosclient.Client,
 		return nil, err
 	}
 	return talosclient.New(ctx, talosclient.WithConfig(clientconfig.NewConfig("test", []string{address}, t.secrets.Certs.OS.Crt, certificate)))
+}
+
+// ApplyDocuments gives a running node its first configuration and further YAML documents, without a reboot.
+func (t *Talos) ApplyDocuments(ctx context.Context, n *TalosNode, documents string) error {
+	first, err := os.ReadFile(filepath.Join(n.machine.dir, "config.yaml"))
+	if err != nil {
+		return err
+	}
+	admin, err := t.Admin(ctx, n.Address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = admin.Close() }()
+	request := &machineapi.ApplyConfigurationRequest{Data: fmt.Appendf(first, "---\n%s", documents), Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT}
+	if _, err := admin.ApplyConfiguration(ctx, request); err != nil {
+		return fmt.Errorf("configure %s: %w", n.Name, err)
+	}
+	return nil
 }
 
 func (t *Talos) bootstrap(ctx context.Context) error {

@@ -164,8 +164,14 @@ func object(kind, name, spec string) string {
 	return fmt.Sprintf("---\n{apiVersion: quorate.dev/v1alpha1, kind: %s, metadata: {name: %s}, spec: {%s}}\n", kind, name, spec)
 }
 
-// install runs the manager on a node, and declares the cluster, its machines and a backup.
+// install deploys Quorate, and waits until everything is Ready.
 func (f *factory) install(t *testing.T, node string) {
+	f.deploy(t, node)
+	f.awaitReady(t)
+}
+
+// deploy runs the manager on a node, and declares the cluster, its machines and a backup.
+func (f *factory) deploy(t *testing.T, node string) {
 	store, err := s3.Start(within(t), site.ObjectStore, t.TempDir())
 	must(t, err)
 	relay, err := realnode.Relay(storeHost, strings.TrimPrefix(store.Endpoint, "http://"))
@@ -181,7 +187,6 @@ func (f *factory) install(t *testing.T, node string) {
 	f.declare(t, 3)
 	f.kubectl(t, object("TalosEtcdBackup", "daily", fmt.Sprintf("clusterRef: {name: factory}, schedule: '@weekly', "+
 		"objectStore: {endpoint: 'http://%s', bucket: %s, prefix: factory, credentialsRef: {name: store}}", storeHost, s3.Bucket)), "-n factory apply -f -")
-	f.awaitReady(t)
 }
 
 // declare applies the TalosCluster, and a TalosMachine for each node.

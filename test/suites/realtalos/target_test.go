@@ -29,10 +29,14 @@ func (f *factory) recorded(t *testing.T) string {
 	return at.Format(time.RFC3339)
 }
 
-// restoreToATime brings back an object that no snapshot has.
-func (f *factory) restoreToATime(t *testing.T) {
+func (f *factory) startRecording(t *testing.T) {
 	f.kubectl(t, "", `-n factory patch talosetcdbackup daily --type=merge -p {"spec":{"continuous":{"interval":"5s"}}}`)
 	f.recorded(t)
+}
+
+// restoreToATime brings back an object that no snapshot has.
+func (f *factory) restoreToATime(t *testing.T) {
+	f.startRecording(t)
 	f.kubectl(t, "", "-n factory create configmap recorded")
 	moment := f.recorded(t)
 	f.kubectl(t, "", "-n factory delete configmap recorded")

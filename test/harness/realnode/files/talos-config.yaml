@@ -58,4 +58,8 @@ cluster:
     ca: {{call .Authority .Secrets.Certs.Etcd}}
   proxy: {disabled: true}
   coreDNS: {disabled: true}
+{{- with .Documents}}
+---
+{{.}}
+{{- end}}
 {{- end}}
