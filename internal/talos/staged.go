@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	cosi "github.com/cosi-project/runtime/api/v1alpha1"
 	"github.com/cosi-project/runtime/pkg/resource"
@@ -37,6 +38,7 @@ func (c *client) ConfigStaged(ctx context.Context) (bool, error) {
 
 // HasEncryptionKey reports whether the node's running configuration contains the key with which the bundle says
 // that Secrets are encrypted. It searches the text, because Talos 1.14 has the keys in a free-form document.
+// The error is ErrBundle if the bundle has no key.
 func (r *Restorer) HasEncryptionKey(ctx context.Context) (bool, error) {
 	running, err := r.configuration(ctx, config.ActiveID)
 	if err != nil {
@@ -45,6 +47,9 @@ func (r *Restorer) HasEncryptionKey(ctx context.Context) (bool, error) {
 	var key string
 	if s := r.bundle.secrets.Secrets; s != nil {
 		key = cmp.Or(s.SecretboxEncryptionSecret, s.AESCBCEncryptionSecret)
+	}
+	if key == "" {
+		return false, fmt.Errorf("%w: secrets.secretboxencryptionsecret is missing", ErrBundle)
 	}
 	return bytes.Contains(running.GetSpec().GetProtoSpec(), []byte(key)), nil
 }

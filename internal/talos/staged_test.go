@@ -6,6 +6,7 @@ import (
 
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/resources/config"
 )
 
@@ -46,6 +47,29 @@ func TestConfigStaged(t *testing.T) {
 		got, err := newNode(t, b, Options{Address: s.address, Role: Admin}).ConfigStaged(t.Context())
 		if got != c.want || !errors.Is(err, c.err) {
 			t.Errorf("%s: %t, %v; want %t, %v", c.name, got, err, c.want, c.err)
+		}
+	}
+}
+
+func TestHasEncryptionKey(t *testing.T) {
+	b := loadBundle(t)
+	s := newServer(t, b, nil)
+	s.create(t, configuration(t, config.ActiveID, "current-key")) // The key may be anywhere in the text.
+	node := newRestorer(t, b, Options{Address: s.address})
+	for _, c := range []struct {
+		secrets *secrets.Secrets
+		want    bool
+		err     error
+	}{
+		{&secrets.Secrets{SecretboxEncryptionSecret: "current-key"}, true, nil},
+		{&secrets.Secrets{AESCBCEncryptionSecret: "current-key"}, true, nil},
+		{&secrets.Secrets{SecretboxEncryptionSecret: "earlier-key"}, false, nil},
+		{&secrets.Secrets{}, false, ErrBundle},
+		{nil, false, ErrBundle},
+	} {
+		b.secrets.Secrets = c.secrets
+		if got, err := node.HasEncryptionKey(t.Context()); got != c.want || !errors.Is(err, c.err) {
+			t.Errorf("%+v: got %t, %v; want %t, %v", c.secrets, got, err, c.want, c.err)
 		}
 	}
 }
