@@ -118,6 +118,7 @@ func (r *rejoinedRemover) next() (guard.Member, bool) {
 		c.warnOnce(v1alpha1.EventMemberRejoined, fmt.Sprintf("etcd member %s rejoined after it was removed, and Quorate will remove it again. Reset or power off its node to prevent it from rejoining.", where(m)), &seen[m.ID].rejoined)
 	}
 	next, verdict, ok := guard.Next(c.view.Members, rejoined)
+	verdict = removal.CheckVoters(verdict, next, c.view.Members, c.machines)
 	if ok && !verdict.Safe {
 		c.hindered[next.ID] = verdict.Why
 	}

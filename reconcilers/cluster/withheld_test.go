@@ -5,6 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/lease"
 )
@@ -94,4 +98,26 @@ func TestOtherClusterUnderTheLock(t *testing.T) {
 		t.Errorf("removals %x, ledger %s", w.removals, w.ledgerText())
 	}
 	w.says("Ready", "False OtherCluster: The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: list: another cluster answers: d2, and not c1. Correct spec.endpoint of the TalosMachines, or the secrets bundle.")
+}
+
+func TestWithheldForWrongVoters(t *testing.T) {
+	w := rejoin(t)
+	setConditions := func(conditions ...metav1.Condition) {
+		m := machine(2)
+		if err := w.api.Get(t.Context(), client.ObjectKeyFromObject(m), m); err != nil {
+			t.Fatal(err)
+		}
+		m.Status.Conditions = conditions
+		if err := w.api.Status().Update(t.Context(), m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	setConditions(metav1.Condition{Type: v1alpha1.ConditionWrongVoters, Status: metav1.ConditionTrue})
+	w.reconcile()
+	ready := meta.FindStatusCondition(w.cluster().Status.Conditions, v1alpha1.ConditionReady)
+	if len(w.removals) > 0 || w.ledgerText() != first || !strings.Contains(ready.Message, asSoonAsNot+"etcd has the wrong voters on cp-2, ") {
+		t.Errorf("removals %x, ledger %s, message %q", w.removals, w.ledgerText(), ready.Message)
+	}
+	setConditions()
+	w.settle()
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // observed is what one reconcile has read.
@@ -64,7 +65,8 @@ func (s *observed) others() (out []guard.Machine) {
 
 // target returns the member of the machine that is to be removed next, if one is listed.
 func (s *observed) target() (target guard.Member, verdict guard.Removal, listed bool) {
-	return guard.Next(s.view.Members, guard.MembersOf(s.view.Members, s.self(), s.others()))
+	target, verdict, listed = guard.Next(s.view.Members, guard.MembersOf(s.view.Members, s.self(), s.others()))
+	return target, removal.CheckVoters(verdict, target, s.view.Members, s.machines), listed
 }
 
 // observer reads the machine's cluster.

@@ -2,8 +2,10 @@ package machine
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -73,5 +75,66 @@ func TestWrongVotersRemedyHasItsPrecautionsBeforeTheWipe(t *testing.T) {
 			t.Fatalf("%q is missing in the rest of the remedy: %s", want, rest)
 		}
 		rest = after
+	}
+}
+
+func (p *played) setWrongVoters(t *testing.T, name string, status metav1.ConditionStatus) {
+	t.Helper()
+	m := &v1alpha1.TalosMachine{}
+	if err := p.api.Get(t.Context(), types.NamespacedName{Namespace: "default", Name: name}, m); err != nil {
+		t.Fatal(err)
+	}
+	meta.SetStatusCondition(&m.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionWrongVoters, Status: status, Reason: v1alpha1.ReasonWrongVoters})
+	if err := p.api.Status().Update(t.Context(), m); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestRemovalWithWrongVoters(t *testing.T) {
+	const refusal = "Cannot remove etcd member cp-4 of machine cp-4: etcd has the wrong voters on cp-2, and could lose acknowledged writes without cp-4; " +
+		"first follow the remedy in the TalosMachine's condition WrongVoters."
+	engine := newEngine(t)
+	for name, c := range map[string]struct {
+		wrong   []string
+		prepare func(*testing.T, *played, *Reconciler)
+		waits   bool
+	}{
+		"another voter":                {wrong: []string{"cp-2"}, waits: true},
+		"found during the drain":       {wrong: []string{"cp-2"}, waits: true, prepare: func(t *testing.T, p *played, r *Reconciler) { p.goes(t, r, "cp-4") }},
+		"the affected member":          {wrong: []string{"cp-4"}},
+		"one of two affected members":  {wrong: []string{"cp-2", "cp-4"}},
+		"a learner":                    {wrong: []string{"cp-2"}, prepare: func(_ *testing.T, p *played, _ *Reconciler) { p.members[3].Learner = true }},
+		"the affected member has left": {wrong: []string{"cp-2"}, prepare: func(_ *testing.T, p *played, _ *Reconciler) { p.members = slices.Delete(p.members, 1, 2) }},
+		"voters that cannot be read":   {prepare: func(t *testing.T, p *played, _ *Reconciler) { p.setWrongVoters(t, "cp-2", metav1.ConditionUnknown) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, process := newPlayed(t, engine, controlPlanes(4)...), immortal()
+				r := p.reconciler(process)
+				settle := func() (removal *metav1.Condition) {
+					for range 10 {
+						removal = p.goes(t, r, "cp-4")
+						synctest.Wait()
+					}
+					return removal
+				}
+				if c.prepare != nil {
+					c.prepare(t, p, r)
+				}
+				for _, name := range c.wrong {
+					p.setWrongVoters(t, name, metav1.ConditionTrue)
+				}
+				if before := len(process.calls); c.waits {
+					says(t, settle(), metav1.ConditionFalse, v1alpha1.ReasonRemovalRefused, refusal)
+					if calls := process.calls[before:]; slices.ContainsFunc(calls, destructive) {
+						t.Errorf("a destructive call is among %q", calls)
+					}
+					p.setWrongVoters(t, "cp-2", metav1.ConditionFalse)
+				}
+				if removal := settle(); removal != nil || len(p.sent) != 1 {
+					t.Errorf("want one completed removal, got %q and %+v", p.sent, removal)
+				}
+			})
+		})
 	}
 }

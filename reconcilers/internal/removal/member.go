@@ -3,8 +3,12 @@ package removal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -129,4 +133,31 @@ func Confirm(cluster *v1alpha1.TalosCluster, members []guard.Member, now time.Ti
 		}
 	}
 	return ledger, confirmed
+}
+
+// CheckVoters returns the verdict on a member's removal, which is unsafe while another member has the wrong voters.
+// That member could become the leader, or be left as the only voter that it counts, even if the target is down.
+// A learner counts for no quorum, and the removal of an affected member is a cure.
+func CheckVoters(verdict guard.Removal, target guard.Member, members []guard.Member, machines []v1alpha1.TalosMachine) guard.Removal {
+	if !verdict.Safe || target.Learner {
+		return verdict
+	}
+	var affected []string
+	for _, m := range controlplane.Among(machines) {
+		if !meta.IsStatusConditionTrue(m.Status.Conditions, v1alpha1.ConditionWrongVoters) {
+			continue
+		}
+		switch machine := controlplane.Describe(m); {
+		case machine.Has(target):
+			return verdict
+		case slices.ContainsFunc(members, machine.Has): // A deleted machine keeps its condition after its member has left.
+			affected = append(affected, m.Name)
+		}
+	}
+	if len(affected) > 0 {
+		verdict.Safe = false
+		verdict.Why = fmt.Sprintf("etcd has the wrong voters on %s, and could lose acknowledged writes without %s; "+
+			"first follow the remedy in the TalosMachine's condition WrongVoters", strings.Join(affected, ", "), target.Label())
+	}
+	return verdict
 }
