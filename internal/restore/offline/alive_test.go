@@ -230,3 +230,20 @@ func TestFailingNodeIsAWarning(t *testing.T) {
 		t.Errorf("got %+v, %v", plan, err)
 	}
 }
+
+func TestResumeWithoutUndo(t *testing.T) {
+	r, _ := alive(t, 50)
+	plan, err := r.Prepare(t.Context())
+	must(t, err)
+	must(t, r.begin(t.Context(), plan, "the controller that paused"))
+	r.WithoutUndo = true
+	plan, err = r.Prepare(t.Context())
+	must(t, err)
+	if !strings.HasSuffix(plan.Steps[1], "the writes since that snapshot will be lost") {
+		t.Errorf("the plan does not name the loss: %q", plan.Steps)
+	}
+	result, err := r.Run(t.Context(), plan)
+	if pinned := result.Marker.Pinned; err != nil || result.Outcome != running.Done || pinned.Undo == "" || !strings.Contains(pinned.UndoWarning, "--without-undo") {
+		t.Errorf("got %q (%v) and %+v, want the first snapshot with a warning", result.Outcome, err, pinned)
+	}
+}

@@ -50,7 +50,7 @@ type Recovery struct {
 	AllowUnsigned bool
 	// AdoptMarker takes a restore over whose marker has no signature that fits.
 	AdoptMarker bool
-	// WithoutUndo: no snapshot is taken that leads back.
+	// WithoutUndo: no snapshot is taken that leads back, and that of a resumed restore is not completed.
 	WithoutUndo bool
 	// WriteStopDeadlineSeconds is 0 for the default, or for the deadline of the restore that is resumed.
 	WriteStopDeadlineSeconds int32
@@ -146,7 +146,7 @@ func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
 	}
 	shown := *m // the job leaves machines out by itself
 	shown.WriteStopDeadlineSeconds = cmp.Or(r.WriteStopDeadlineSeconds, m.WriteStopDeadlineSeconds)
-	p, err := planOn(&shown, r.Without, r.Now())
+	p, err := r.planOn(&shown)
 	if err != nil {
 		return nil, err
 	}
@@ -169,11 +169,11 @@ func other(m *restore.Marker) error {
 }
 
 // planOn has m do without what is to be left out, as the job will.
-func planOn(m *restore.Marker, without []string, now time.Time) (*Plan, error) {
+func (r *Recovery) planOn(m *restore.Marker) (*Plan, error) {
 	p := &Plan{Cluster: m.Cluster, Snapshot: m.Snapshot.Name, SnapshotTime: m.Snapshot.Time.UTC(), ResolvedTarget: m.Snapshot.Resolved, GoesOn: true, Step: string(m.Step),
 		Owner: m.Owner.Identity, Until: m.Owner.Expires.UTC(), Failure: m.Failure}
 	before := m.LeftOut
-	if err := m.LeaveOut(without, now); err != nil {
+	if err := m.LeaveOut(r.Without, r.Now()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
 	p.Steps = []string{fmt.Sprintf("Take over the restore from %s, which can then no longer act on it", m.Owner.Name())}
@@ -181,7 +181,11 @@ func planOn(m *restore.Marker, without []string, now time.Time) (*Plan, error) {
 		p.Steps = append(p.Steps, fmt.Sprintf("Exclude %s from the rest of the restore", named(left)))
 	}
 	if m.Step == v1alpha1.StepWiping && m.Pinned.Undo != "" {
-		p.Steps = append(p.Steps, plan.WriteStopStep(m.WriteStopDeadline())+" (skipped if etcd has no quorum)")
+		step := plan.WriteStopStep(m.WriteStopDeadline()) + " (skipped if etcd has no quorum)"
+		if r.WithoutUndo {
+			step = fmt.Sprintf("Do not complete safety snapshot %s (--without-undo); the writes since that snapshot will be lost", m.Pinned.Undo)
+		}
+		p.Steps = append(p.Steps, step)
 	}
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("Resume at step %s on %s; the recovery target is %s", m.Step, named(m.Nodes), m.Target),
@@ -222,7 +226,7 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
 	}
 	job := &running.Job{
 		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Process: r.Requester, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
-		Offline: r.Offline, WriteStopDeadlineSeconds: r.WriteStopDeadlineSeconds,
+		Offline: r.Offline, WriteStopDeadlineSeconds: r.WriteStopDeadlineSeconds, WithoutUndo: r.WithoutUndo,
 		Safety:  r.safetySnapshots(),
 		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
 	}

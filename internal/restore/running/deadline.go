@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -18,7 +19,11 @@ type writeStop struct {
 	followsWipe bool
 	// hasStalled is set if the snapshot has given up before the deadline. A longer deadline must not turn a pause into a wipe.
 	hasStalled bool
+	// lastErr is why the snapshot last failed, other than for a lack of time.
+	lastErr error
 }
+
+func (s *writeStop) left(now time.Time) time.Duration { return s.limit - now.Sub(s.began) }
 
 var errWriteStopOverdue = errors.New("the deadline of the write stop has passed")
 
@@ -33,17 +38,32 @@ func (r *run) isWipeRequested() bool {
 	return slices.ContainsFunc(r.marker.Nodes, func(n restore.Node) bool { return n.ResetAt != nil })
 }
 
+// canServeAgain reports whether a write stop is in progress that can still end with the old etcd.
+func (r *run) canServeAgain() bool {
+	return r.stop != nil && r.marker.Step == v1alpha1.StepWiping && (!r.stop.followsWipe || len(r.servingNodes()) > 0)
+}
+
 func (r *run) isWriteStopOverdue() bool {
-	if r.stop == nil || r.marker.Step != v1alpha1.StepWiping {
-		return false
+	return r.canServeAgain() && (r.stop.hasStalled || r.stop.left(r.Clock.Now()) <= 0)
+}
+
+// nextPause keeps a backoff from outlasting the deadline.
+func (r *run) nextPause() time.Duration {
+	if r.stop != nil {
+		if left := r.stop.left(r.Clock.Now()); left > 0 {
+			return min(r.pause, left)
+		}
 	}
-	canServeAgain := !r.stop.followsWipe || len(r.servingNodes()) > 0
-	return canServeAgain && (r.stop.hasStalled || r.Clock.Since(r.stop.began) >= r.stop.limit)
+	return r.pause
 }
 
 // writeStopFailure ends with the command that resumes the restore with a longer deadline.
 func (r *run) writeStopFailure() string {
-	what := fmt.Sprintf("The safety snapshot cannot be completed within the write stop's deadline of %s, so Quorate resumes etcd's writes. The object store may be too slow.", r.stop.limit)
+	cause := "The object store may be too slow or unreachable."
+	if err := r.stop.lastErr; err != nil && !r.finalized {
+		cause = fmt.Sprintf("The last error was: %.200s. To give up the writes that the snapshot lacks, resume with --without-undo.", conditions.OneLine(err))
+	}
+	what := fmt.Sprintf("The safety snapshot cannot be completed within the write stop's deadline of %s, so Quorate resumes etcd's writes. %s", r.stop.limit, cause)
 	if !r.stop.followsWipe {
 		what += " No node was wiped."
 	}

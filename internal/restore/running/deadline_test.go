@@ -2,6 +2,7 @@ package running
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -120,6 +121,76 @@ func TestStalledSafetySnapshotWipesNothing(t *testing.T) {
 			t.Errorf("got %q (%s, %v) after %d wipes, want a pause before any", got.Outcome, got.Why, err, p.w.wipes)
 		}
 	})
+}
+
+// failingSafety cannot complete the snapshot during an outage, which begins with the write stop.
+type failingSafety struct {
+	slowSafety
+	outage  time.Duration
+	stopped time.Time
+}
+
+func (s *failingSafety) Finalize(context.Context, string, []restore.Node) (string, error) {
+	if s.stopped.IsZero() {
+		s.stopped = time.Now()
+		s.onStop()
+	}
+	if time.Since(s.stopped) < s.outage {
+		return "", errors.New("connection refused")
+	}
+	return "final", nil
+}
+
+func TestStoreFailsDuringTheWriteStop(t *testing.T) {
+	for name, c := range map[string]struct {
+		outage                               time.Duration
+		noQuorum, pauses, resumesWithoutUndo bool
+		undo, want                           string
+	}{
+		"a short outage":               {outage: time.Minute, undo: "first", want: "final"},
+		"a long outage":                {outage: 12 * time.Minute, undo: "first", pauses: true, want: "final"},
+		"the last writes are given up": {outage: 12 * time.Minute, undo: "first", pauses: true, resumesWithoutUndo: true, want: "first"},
+		"no quorum":                    {outage: 12 * time.Minute, undo: "first", noQuorum: true, want: "first"},
+		"no safety snapshot":           {outage: 12 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPlay()
+				p.prepare = func(w *world, m *restore.Marker) {
+					if m.Pinned.Undo = c.undo; c.noQuorum {
+						w.wiped(w.node("cp-b"))
+						w.wiped(w.node("cp-c"))
+						w.node("cp-b").data, w.node("cp-c").data = nil, nil
+					}
+				}
+				p.begin()
+				safety := &failingSafety{outage: c.outage}
+				safety.onStop = func() { p.w.store.awayUntil = time.Now().Add(c.outage) }
+				job := p.second(p.desk.id, false)
+				job.Safety, job.Limits.Hold = safety, 24*time.Hour
+				got, err := job.Run(t.Context())
+				if c.pauses {
+					if got.Outcome != Paused || p.w.wipes > 0 {
+						t.Fatalf("got %q (%s, %v) after %d wipes, want a pause before any", got.Outcome, got.Why, err, p.w.wipes)
+					}
+					if took := safety.resumed.Sub(safety.stopped); took != 5*time.Minute {
+						t.Errorf("the writes were stopped for %s, want the deadline of 5m", took)
+					}
+					for _, want := range []string{"connection refused.", "No node was wiped.", "--without-undo", "with: quorate restore talos-offline "} {
+						if !strings.Contains(got.Why, want) {
+							t.Errorf("the message lacks %q: %s", want, got.Why)
+						}
+					}
+					job = p.second("a person", true)
+					job.Safety, job.Limits.Hold, job.WithoutUndo = safety, 24*time.Hour, c.resumesWithoutUndo
+					got, err = job.Run(t.Context())
+				}
+				if pinned := got.Marker.Pinned; got.Outcome != Done || pinned.Undo != c.want || (pinned.UndoWarning != "") != (c.want == "first") {
+					t.Errorf("got %q (%s, %v) and %+v, want Done with the safety snapshot %q", got.Outcome, got.Why, err, pinned, c.want)
+				}
+			})
+		})
+	}
 }
 
 func TestNoWriteStopDeadlineWithoutQuorum(t *testing.T) {

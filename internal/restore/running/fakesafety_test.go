@@ -109,7 +109,7 @@ func (p *play) checkUndo(t *testing.T) {
 		t.Errorf("%s: safety snapshot %q or its base is gone", p.named(), pinned.Undo)
 	case saved.last != w.acknowledged && pinned.UndoWarning == "":
 		t.Errorf("%s: safety snapshot %q has %d of %d writes, and no warning", p.named(), pinned.Undo, saved.last, w.acknowledged)
-	case pinned.UndoWarning != "" && p.fault.kind == "":
-		t.Errorf("%s: nothing went wrong, but: %s", p.named(), pinned.UndoWarning)
+	case pinned.UndoWarning != "" && (p.fault.kind == "" || p.fault.kind == "away"):
+		t.Errorf("%s: nothing went wrong with etcd, but: %s", p.named(), pinned.UndoWarning)
 	}
 }

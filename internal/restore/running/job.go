@@ -50,6 +50,9 @@ type Job struct {
 	Without []string
 	// WriteStopDeadlineSeconds replaces the marker's, if it is Ordered and this is not 0.
 	WriteStopDeadlineSeconds int32
+	// WithoutUndo leaves the safety snapshot as it is, so that one that cannot be completed does not block the restore
+	// for ever. Only a person may ask for that.
+	WithoutUndo bool
 
 	Log    logr.Logger
 	Limits Limits
@@ -140,7 +143,7 @@ type run struct {
 	source source
 	// seen is the last observation.
 	seen restoring.Observation
-	// caughtUp and finalized are set once this run has tried the two steps that bring the safety snapshot up to date.
+	// caughtUp and finalized are set once this run is past the two steps that bring the safety snapshot up to date.
 	caughtUp, finalized bool
 	// stop is nil unless the deadline of a write stop applies.
 	stop *writeStop
@@ -192,7 +195,7 @@ func (r *run) loop(ctx context.Context) (Result, error) {
 			r.marker.Failure = r.writeStopFailure()
 			return r.end(ctx)
 		}
-		if err := pause.For(ctx, r.pause); err != nil {
+		if err := pause.For(ctx, r.nextPause()); err != nil {
 			return r.result("", ""), err
 		}
 	}
@@ -234,6 +237,10 @@ func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 		}
 		decision = r.decide(ctx)
 	}
+	if r.needsFinalSnapshot(decision) && r.WithoutUndo {
+		r.finalized = true
+		r.marker.Pinned.WarnOfUndo("the restore was resumed with --without-undo")
+	}
 	if r.needsFinalSnapshot(decision) && !r.caughtUp {
 		if err := r.catchUp(ctx); err != nil {
 			return decision, err
@@ -254,7 +261,7 @@ func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 			decision = again
 		}
 	}
-	return decision, nil
+	return decision, r.requireSavedWrites(ctx, decision)
 }
 
 func (r *run) decide(ctx context.Context) restoring.Decision {

@@ -3,6 +3,7 @@ package running
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -14,8 +15,9 @@ import (
 
 // The controller needs a writable API while it prepares a restore, so the safety snapshot that it takes
 // then lacks the later writes. The job needs no API. It stores the changes since that snapshot, and stops the
-// writes just before the first wipe, for the last changes only. If it cannot, the restore continues with the
-// first snapshot and says so. Nothing whose duration depends on the database's size belongs between the stop
+// writes just before the first wipe, for the last changes only. If that fails, the job tries again until the
+// stop's deadline, and then pauses. Only without a quorum does it continue with the first snapshot, and says so.
+// Nothing whose duration depends on the database's size belongs between the stop
 // and the wipe. The exception is a whole snapshot in place of unusable changes, so the stop has a deadline.
 
 // Safety is implemented by [restore.SafetySnapshots].
@@ -31,7 +33,7 @@ func (r *run) needsFinalSnapshot(d restoring.Decision) bool {
 	return r.Safety != nil && !r.finalized && r.marker.Pinned.Undo != "" && d.State.Step == v1alpha1.StepWiping &&
 		slices.ContainsFunc(d.Acts, func(a restoring.Act) bool { return a.Kind == restoring.ActReset }) &&
 		// Once a wipe has ended the quorum, whatever an earlier process has recorded is final.
-		(len(r.servingNodes()) > 0 || !r.isWipeRequested())
+		(len(r.servingNodes()) > 0 || !r.isWipeRequested()) && !r.isWriteStopOverdue()
 }
 
 // servingNodes returns the nodes whose etcd had a quorum in the last observation.
@@ -63,15 +65,35 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.finalized = true; failure != nil {
-		r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
-		if r.stop != nil {
-			r.stop.hasStalled = errors.Is(failure, progress.ErrStalled)
-		}
+	if failure == nil {
+		r.finalized, r.marker.Pinned.UndoWarning = true, ""
+		return r.pinSnapshot(ctx, name)
+	}
+	r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
+	if r.stop == nil { // etcd has no quorum, and the restore is its cure.
+		r.finalized = true
 		return nil
 	}
-	r.marker.Pinned.UndoWarning = ""
-	return r.pinSnapshot(ctx, name)
+	r.stop.hasStalled = errors.Is(failure, progress.ErrStalled)
+	if !r.isWriteStopOverdue() {
+		r.stop.lastErr = failure
+	}
+	return nil
+}
+
+// requireSavedWrites delays the first wipe until the store has the complete snapshot and a marker that names it.
+// The marker in the folder is not enough, because the folder may be wiped with its node.
+func (r *run) requireSavedWrites(ctx context.Context, d restoring.Decision) error {
+	switch {
+	case !r.canServeAgain():
+	case r.stop.lastErr != nil && r.needsFinalSnapshot(d):
+		return fmt.Errorf("complete the safety snapshot: %w", r.stop.lastErr)
+	case r.finalized && r.behind:
+		if err := r.push(ctx); err != nil {
+			return fmt.Errorf("record the safety snapshot in the restore marker: %w", err)
+		}
+	}
+	return nil
 }
 
 // updateSnapshot calls update as the owner of the restore. failure is update's, and err means that the job cannot go on.
@@ -93,7 +115,7 @@ func (r *run) updateSnapshot(ctx context.Context, note string, update func(conte
 	limited := taking
 	if r.stop != nil {
 		var release context.CancelFunc
-		limited, release = context.WithTimeout(taking, r.stop.limit-r.Clock.Since(r.stop.began))
+		limited, release = context.WithTimeout(taking, r.stop.left(r.Clock.Now()))
 		defer release()
 	}
 	began := r.Clock.Now()

@@ -62,9 +62,9 @@ func TestFinalSafetySnapshot(t *testing.T) {
 		"takes longer than a restore may": {before: long, during: long, outcome: Done, undo: "final", calls: "finalize, supersede first"},
 		"the catch-up fails":              {behind: full, outcome: Done, undo: "final", calls: "finalize, supersede first"},
 		"needs a new base":                {base: "second", outcome: Done, undo: "final", calls: "supersede first, finalize, supersede second"},
-		"fails":                           {err: full, outcome: Done, undo: "first", warning: mayLackWrites + "the store is full.", calls: "finalize"},
+		"fails":                           {err: full, outcome: Paused, undo: "first", warning: resumed, calls: "finalize, resume"},
 		"fails after a new base": {
-			base: "second", err: full, outcome: Done, undo: "second", warning: mayLackWrites + "the store is full.", calls: "supersede first, finalize",
+			base: "second", err: full, outcome: Paused, undo: "second", warning: resumed, calls: "supersede first, finalize, resume",
 		},
 		"the process is terminated": {during: func(_ *play, terminate func()) { terminate() }, undo: "first", warning: resumed, calls: "finalize, resume"},
 		"no node is wiped": {
@@ -122,6 +122,9 @@ func TestFinalSafetySnapshot(t *testing.T) {
 				}
 				if got.Outcome != c.outcome || pinned.Undo != c.undo || pinned.UndoWarning != c.warning {
 					t.Errorf("got %q (%s, %v) with %+v, want %q with snapshot %s and warning %q", got.Outcome, got.Why, err, pinned, c.outcome, c.undo, c.warning)
+				}
+				if c.err != nil { // A failed attempt is repeated.
+					safety.calls = slices.Compact(safety.calls)
 				}
 				want := strings.TrimSuffix("catch up, "+c.calls, ", ") + ", close"
 				if calls := strings.Join(safety.calls, ", "); calls != want {
