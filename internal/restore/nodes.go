@@ -90,6 +90,11 @@ type Finder interface {
 	EndpointPort(ctx context.Context) (int, error)
 }
 
+// KeyHolder is an optional part of Describer, which cannot grow because other programs implement it.
+type KeyHolder interface {
+	HasEncryptionKey(ctx context.Context) (bool, error)
+}
+
 // Describe adds to a control plane what a restore has to know before it wipes it. What does
 // not say all of it stands in the way.
 func Describe(ctx context.Context, api Describer, n *Node) error {

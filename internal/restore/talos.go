@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"sync"
-	"time"
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
@@ -44,8 +43,8 @@ type Talos struct {
 
 	mu    sync.Mutex
 	nodes map[string]*talos.Restorer
-	// advertised has etcd's address by the address of the Talos API.
-	advertised sync.Map
+	// locators has each node's *locator by the address of the Talos API.
+	locators sync.Map
 }
 
 var (
@@ -59,7 +58,7 @@ func (t *Talos) Node(address string) (NodeClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	return node{r}, nil
+	return node{r, t.locatorOf(address)}, nil
 }
 
 func (t *Talos) restorer(address string) (*talos.Restorer, error) {
@@ -141,6 +140,9 @@ func (t *Talos) Close() error {
 // Probe asks the member on a node.
 func (t *Talos) Probe(ctx context.Context, address string) (Probe, error) {
 	answer, err := etcd.Probe(ctx, t.member(ctx, address))
+	if errors.Is(err, etcd.ErrUnreached) { // etcd may have moved without a reboot.
+		t.locatorOf(address).expire()
+	}
 	if err != nil {
 		return Probe{}, err
 	}
@@ -156,30 +158,40 @@ func (t *Talos) RemoveUnstarted(ctx context.Context, address string, member uint
 	return etcd.RemoveUnstarted(ctx, t.member(ctx, address), member)
 }
 
-// locateTimeout leaves time for etcd, which may respond although the Talos API does not.
-const locateTimeout = 2 * time.Second
-
-// member leads to the member of the node at an address, and to no other one. It asks the node for etcd's address
-// each time, because a reboot can change that address, and otherwise uses the last answer.
+// member leads to the member of the node at an address, and to no other one.
 func (t *Talos) member(ctx context.Context, address string) etcd.Options {
-	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
-	defer cancel()
-	if r, err := t.restorer(address); err == nil {
-		if advertised, err := r.EtcdAddress(ctx); err == nil {
-			t.advertised.Store(address, advertised)
-		}
-	}
 	route := controlplane.Route{API: Node{Address: address}.Host()}
-	if last, ok := t.advertised.Load(address); ok {
-		route.Advertised, _ = last.(string)
+	if r, err := t.restorer(address); err == nil {
+		route.Advertised = t.locatorOf(address).locate(ctx, r.EtcdAddress)
 	}
 	return controlplane.OptionsAt(t.Bundle, route)
 }
 
-// node is the machine API in the words of this package.
-type node struct{ *talos.Restorer }
+func (t *Talos) locatorOf(address string) *locator {
+	l, _ := t.locators.LoadOrStore(address, &locator{})
+	return l.(*locator)
+}
 
-var _ Finder = node{}
+// node is the machine API in the words of this package.
+type node struct {
+	*talos.Restorer
+	locator *locator
+}
+
+// The checks of a restore skip an optional part that a Describer lacks, so the product's clients must have them all.
+var _ = []interface {
+	Finder
+	KeyHolder
+}{node{}, (*talos.Restorer)(nil)}
+
+// BootID also notices a reboot, which can change etcd's address.
+func (n node) BootID(ctx context.Context) (string, error) {
+	id, err := n.Restorer.BootID(ctx)
+	if err == nil {
+		n.locator.recordBoot(id)
+	}
+	return id, err
+}
 
 func (n node) ForfeitLeadership(ctx context.Context) error {
 	_, err := n.Restorer.ForfeitLeadership(ctx)

@@ -111,8 +111,6 @@ type endpointResolver interface {
 	EndpointAddresses(context.Context) ([]string, error)
 }
 
-var _ endpointResolver = (*talos.Node)(nil)
-
 // recordEndpoint records the cluster endpoint for the rule machine-delete-is-endpoint.
 func (i *inspector) recordEndpoint(ctx context.Context, node Node) {
 	if resolver, ok := node.(endpointResolver); ok {
@@ -126,8 +124,6 @@ func (i *inspector) recordEndpoint(ctx context.Context, node Node) {
 type etcdLocator interface {
 	EtcdAddress(context.Context) (string, error)
 }
-
-var _ etcdLocator = (*talos.Node)(nil)
 
 // recordEtcdAddress keeps the last address if the machine reports none, as early in a boot.
 func (i *inspector) recordEtcdAddress(ctx context.Context, node Node) {

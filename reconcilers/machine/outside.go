@@ -45,6 +45,16 @@ type Node interface {
 // Dial makes a client of a machine's node, and asks nothing yet.
 type Dial func(*talos.Bundle, *v1alpha1.TalosMachine, talos.Role) (Node, error)
 
+// completeNode has every optional part of Node. The controller skips the checks whose part is missing, so the
+// compiler verifies that the client of DialBy has them all.
+type completeNode interface {
+	Node
+	identified
+	endpointResolver
+	etcdLocator
+	votersReader
+}
+
 // DialBy dials for real.
 func DialBy(a *controlplane.Access) Dial {
 	return func(b *talos.Bundle, m *v1alpha1.TalosMachine, r talos.Role) (Node, error) {
@@ -52,7 +62,7 @@ func DialBy(a *controlplane.Access) Dial {
 		if err != nil {
 			return nil, err
 		}
-		return node, nil
+		return completeNode(node), nil
 	}
 }
 

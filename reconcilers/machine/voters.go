@@ -22,8 +22,6 @@ type votersReader interface {
 	Voters(context.Context) (talos.Voters, error)
 }
 
-var _ votersReader = (*talos.Node)(nil)
-
 // recordVoters sets the condition WrongVoters. Once the condition is True, only a correct snapshot removes it.
 func (i *inspector) recordVoters(ctx context.Context, node Node) {
 	reader, ok := node.(votersReader)

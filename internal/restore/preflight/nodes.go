@@ -36,13 +36,6 @@ type Node struct {
 	keyErr error
 }
 
-// keyHolder is an optional part of restore.Describer, which cannot grow because other programs implement it.
-type keyHolder interface {
-	HasEncryptionKey(context.Context) (bool, error)
-}
-
-var _ keyHolder = (*talos.Restorer)(nil)
-
 // nodesOf returns the nodes as their TalosMachines describe them. Only the marker needs the workers.
 func nodesOf(r Request) (nodes []Node) {
 	for i := range r.Machines {
@@ -133,7 +126,7 @@ func (n *Node) query(ctx context.Context, s Sources, offline bool) {
 	if n.Err == nil {
 		n.Err = restore.Describe(ctx, n.api, &n.Node)
 	}
-	if holder, ok := n.api.(keyHolder); ok && n.Err == nil {
+	if holder, ok := n.api.(restore.KeyHolder); ok && n.Err == nil {
 		has, err := holder.HasEncryptionKey(ctx) // Only an administrator may read the configuration.
 		n.lacksKey, n.keyErr = err == nil && !has, err
 	}
