@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -72,6 +74,15 @@ var breakages = []breakage{
 		p.deletePod(0)
 		return func() { shared.Nodes.FailMount(p.ns, p.pod(0), "") }
 	}, words: []string{"main-0: a volume cannot be mounted", "the driver is not registered", "Do not delete the PVC"}},
+
+	{name: "a TLS Secret does not exist", cause: func(p *plant) func() {
+		ca := newAuthority(p.t)
+		p.tls = ca.client(p)
+		p.secret("client", ca.pair(p))
+		p.secret("peer", ca.pair(p))
+		p.create(1, overTLS)
+		return func() { p.secret("server", ca.pair(p)) }
+	}, words: []string{"ERR_READ_TLS", "clientTLS.serverSecretRef", `"server" not found`}},
 
 	{name: "the StorageClass does not exist", cause: func(p *plant) func() {
 		p.create(1, func(e *v1alpha1.Etcd) { e.Spec.Storage.Class = new("late") })
@@ -182,6 +193,34 @@ func TestStatusNamesTheCause(t *testing.T) {
 			}
 		})
 	}
+}
+
+// This is no row of breakages, because the manager waits for two minutes before it notices a cure.
+func TestOversizedEtcdIsReportedAndDeleted(t *testing.T) {
+	t.Parallel()
+	p, labels := newPlant(t, 1), map[string]string{}
+	for i := range 20_000 {
+		labels[fmt.Sprintf("l%05d", i)] = strings.Repeat("x", 45)
+	}
+	// The API server would be slow to compute the managed fields of so many labels for each write.
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"labels": labels, "managedFields": []struct{}{{}}}})
+	must(t, err)
+	e := p.get()
+	must(t, admin.Patch(t.Context(), e, client.RawPatch(types.MergePatchType, patch)))
+	await := func(what string, isDone func(readErr error) bool) {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		must(t, cluster.UntilStable(ctx, what, func(ctx context.Context) error {
+			if !isDone(admin.Get(ctx, p.key(), e)) {
+				return fmt.Errorf("%w: %s", errNotYet, describe(e))
+			}
+			return nil
+		}))
+	}
+	await("the diagnosis", func(error) bool { return strings.Contains(describe(e), "ERR_TOO_LARGE") })
+	must(t, admin.Delete(t.Context(), e))
+	await("the deletion", apierrors.IsNotFound)
 }
 
 var advisesRecovery = regexp.MustCompile(`quorate restore|recover the quorum|restore a backup|restoreFrom`)

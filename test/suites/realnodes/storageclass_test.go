@@ -12,14 +12,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 
 func TestMemberIsNotRemovedForAVolumeThatCannotExist(t *testing.T) {
 	e := ownEtcd(t, "mistyped")
-	ids := func() string { return try(t, e, "get etcd/main -o jsonpath={.status.members[*].id}").Stdout }
-	before := ids()
+	before, err := e.Get(t.Context())
+	must(t, err)
+	hasSameID := func(a, b v1alpha1.EtcdMember) bool { return a.ID == b.ID }
 	wantWaiting := func(obstacle string) {
 		t.Helper()
 		must(t, cluster.Until(within(t, 2*time.Minute), "a status with "+obstacle, func(ctx context.Context) error {
@@ -27,7 +29,7 @@ func TestMemberIsNotRemovedForAVolumeThatCannotExist(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if len(got.Status.RemovedMembers) > 0 || ids() != before {
+			if len(got.Status.RemovedMembers) > 0 || !slices.EqualFunc(got.Status.Members, before.Status.Members, hasSameID) {
 				t.Fatalf("a healthy member was removed: %s", realnode.Describe(got))
 			}
 			if !strings.Contains(realnode.Describe(got), obstacle) {
@@ -50,8 +52,14 @@ func TestMemberIsNotRemovedForAVolumeThatCannotExist(t *testing.T) {
 	wantWaiting("StorageClass standard has no provisioner")
 
 	classOf(t, "roomy", false, "30Gi")
-	admitted(t, e, `patch etcd/main --type=merge -p {"spec":{"storage":{"class":"roomy"}}}`,
-		"wait --timeout=5m --for=jsonpath={.status.space.volume}=30Gi etcd/main")
+	admitted(t, e, `patch etcd/main --type=merge -p {"spec":{"storage":{"class":"roomy"}}}`)
+	must(t, cluster.UntilStable(within(t, limit), "three new volumes", func(ctx context.Context) error {
+		got, err := e.Get(ctx)
+		if err == nil && got.Status.Space.Volume.String() != "30Gi" {
+			return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))
+		}
+		return err
+	}))
 	must(t, awaitCalm(within(t, limit), e))
 }
 
