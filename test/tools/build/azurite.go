@@ -20,39 +20,17 @@ func installAzurite(ctx context.Context, root string, stdout, stderr io.Writer) 
 	}
 	sum := sha256.Sum256(pins)
 	dir := filepath.Join(root, "bin", fmt.Sprintf("azurite-%x", sum[:6]))
-	if _, err := os.Stat(dir); err != nil {
-		if err := installFromNPM(ctx, source, dir, stderr); err != nil {
-			return fmt.Errorf("install Azurite, which needs Node.js and npm: %w", err)
+	err = fillOnce(ctx, dir, stderr, func(partial string) error {
+		if err := os.CopyFS(partial, os.DirFS(source)); err != nil {
+			return err
 		}
+		cmd := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error")
+		cmd.Dir, cmd.Stdout, cmd.Stderr = partial, stderr, stderr
+		return cmd.Run()
+	})
+	if err != nil {
+		return fmt.Errorf("install Azurite, which needs Node.js and npm: %w", err)
 	}
 	_, err = fmt.Fprintln(stdout, dir)
 	return err
-}
-
-func installFromNPM(ctx context.Context, source, dir string, stderr io.Writer) error {
-	bin := filepath.Dir(dir)
-	if err := os.MkdirAll(bin, 0o755); err != nil {
-		return err
-	}
-	unlock, err := lock(ctx, filepath.Join(bin, ".npm.lock"), stderr)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	if _, err := os.Stat(dir); err == nil {
-		return nil // the process that held the lock has done the work
-	}
-	partial := dir + ".partial"
-	if err := os.RemoveAll(partial); err != nil {
-		return err
-	}
-	if err := os.CopyFS(partial, os.DirFS(source)); err != nil {
-		return err
-	}
-	cmd := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = partial, stderr, stderr
-	if err := cmd.Run(); err != nil {
-		return err
-	}
-	return os.Rename(partial, dir)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -30,4 +31,32 @@ func lock(ctx context.Context, path string, stderr io.Writer) (unlock func(), er
 		return nil, fmt.Errorf("wait for another build (lock %s): %w", path, err)
 	}
 	return func() { file.Close() }, nil
+}
+
+// fillOnce creates dir unless it exists. fill creates the folder under another name, so that dir
+// appears only when it is complete.
+func fillOnce(ctx context.Context, dir string, stderr io.Writer, fill func(partial string) error) error {
+	if _, err := os.Stat(dir); err == nil {
+		return nil
+	}
+	bin := filepath.Dir(dir)
+	if err := os.MkdirAll(bin, 0o755); err != nil {
+		return err
+	}
+	unlock, err := lock(ctx, filepath.Join(bin, ".packages.lock"), stderr)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if _, err := os.Stat(dir); err == nil {
+		return nil // the process that held the lock has done the work
+	}
+	partial := dir + ".partial"
+	if err := os.RemoveAll(partial); err != nil {
+		return err
+	}
+	if err := fill(partial); err != nil {
+		return err
+	}
+	return os.Rename(partial, dir)
 }

@@ -53,7 +53,7 @@ var errUsage = errors.New("usage")
 
 // request is what the flags ask for.
 type request struct {
-	root, minor, etcd, command          string
+	root, minor, etcd, command, vendor  string
 	store, nodes, helm, linter, wrapped bool
 	talos, azurite, actionlint, pin     bool
 }
@@ -65,6 +65,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 	flags.StringVar(&r.minor, "version", "", "Kubernetes `minor`, such as 1.34 (default: $"+versionVariable+", else one that need not be compiled)")
 	flags.StringVar(&r.etcd, "etcd", "", "etcd `minor`, such as 3.5, or all, in place of a control plane")
 	flags.BoolVar(&r.store, "s3", false, "an object store, in place of a control plane")
+	flags.StringVar(&r.vendor, "store", "", "the object store with this `name` (minio, garage, seaweedfs or ceph), in place of a control plane")
 	flags.BoolVar(&r.azurite, "azurite", false, "the emulator of Azure Storage, from npm, in place of a control plane")
 	flags.BoolVar(&r.nodes, "nodes", false, "what a real node runs, in place of a control plane")
 	flags.BoolVar(&r.talos, "talos", false, "the first process of a Talos node, in place of a control plane")
@@ -79,7 +80,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 		return r, errUsage
 	}
 	asked := 0
-	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.azurite, r.talos, r.helm, r.linter, r.actionlint, r.command != "", r.pin} {
+	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.vendor != "", r.azurite, r.talos, r.helm, r.linter, r.actionlint, r.command != "", r.pin} {
 		if one {
 			asked++
 		}
@@ -94,7 +95,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 
 // controlPlane tells whether nothing else was asked for.
 func (r request) controlPlane() bool {
-	return r.etcd == "" && r.command == "" && !r.store && !r.azurite && !r.nodes && !r.talos && !r.helm && !r.linter && !r.actionlint && !r.wrapped && !r.pin
+	return r.etcd == "" && r.command == "" && r.vendor == "" && !r.store && !r.azurite && !r.nodes && !r.talos && !r.helm && !r.linter && !r.actionlint && !r.wrapped && !r.pin
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
@@ -112,6 +113,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	}
 	if asked.azurite {
 		return installAzurite(ctx, root, stdout, stderr)
+	}
+	if asked.vendor != "" {
+		return installStore(ctx, root, asked.vendor, stdout, stderr)
 	}
 	in, err := newInstaller(root, stderr)
 	if err != nil {
