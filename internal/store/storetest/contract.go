@@ -16,10 +16,30 @@ import (
 // Contract holds a store to what store.Store says. open gives one that is empty; it is
 // called once a case.
 func Contract(t *testing.T, open func(*testing.T) store.Store) {
-	for _, c := range []struct {
-		name string
-		test func(*testing.T, store.Store)
-	}{
+	run(t, open, []testCase{
+		{"conditions hold", probes},
+		{"of ten that create one wins", racesToCreate},
+		{"of ten that replace one wins", racesToReplace},
+	})
+}
+
+// ContractWithoutConditions is Contract for a store without conditional writes. The probe
+// must find that out, and from then on conditions hold for calls that do not overlap.
+func ContractWithoutConditions(t *testing.T, open func(*testing.T) store.Store) {
+	run(t, func(t *testing.T) store.Store {
+		s := open(t)
+		wantProbe(t, s, store.ErrUnconditional)
+		return s
+	}, nil)
+}
+
+type testCase struct {
+	name string
+	test func(*testing.T, store.Store)
+}
+
+func run(t *testing.T, open func(*testing.T) store.Store, more []testCase) {
+	for _, c := range append([]testCase{
 		{"an object that is absent", absent},
 		{"what is put can be read", puts},
 		{"what breaks off leaves nothing", breaksOff},
@@ -29,10 +49,7 @@ func Contract(t *testing.T, open func(*testing.T) store.Store) {
 		{"objects are listed by name", lists},
 		{"a name is one in every store", names},
 		{"a call ends with its context", ends},
-		{"conditions hold", probes},
-		{"of ten that create one wins", racesToCreate},
-		{"of ten that replace one wins", racesToReplace},
-	} {
+	}, more...) {
 		t.Run(c.name, func(t *testing.T) { c.test(t, open(t)) })
 	}
 }
@@ -155,6 +172,12 @@ func removes(t *testing.T, s store.Store) {
 	_, err = s.Stat(t.Context(), "a")
 	want(t, "stat", err, store.ErrNotFound)
 	want(t, "remove again", s.Remove(t.Context(), "a", second), nil)
+	// A versioned bucket still has the object, behind a delete marker.
+	if _, err = s.Replace(t.Context(), "a", []byte("three"), second); !errors.Is(err, store.ErrNotFound) && !errors.Is(err, store.ErrChanged) {
+		t.Errorf("replace after the removal: %v", err)
+	}
+	_, err = s.Create(t.Context(), "a", []byte("four"))
+	want(t, "create after the removal", err, nil)
 }
 
 func lists(t *testing.T, s store.Store) {
@@ -209,8 +232,10 @@ func ends(t *testing.T, s store.Store) {
 	want(t, "stat", err, store.ErrNotFound)
 }
 
-func probes(t *testing.T, s store.Store) {
-	want(t, "probe", s.Probe(t.Context()), nil)
+func probes(t *testing.T, s store.Store) { wantProbe(t, s, nil) }
+
+func wantProbe(t *testing.T, s store.Store, result error) {
+	want(t, "probe", s.Probe(t.Context()), result)
 	for info, err := range s.List(t.Context(), "") {
 		t.Errorf("the probe left %s (%v)", info.Name, err)
 	}

@@ -11,7 +11,11 @@ import (
 
 // The contract, against a server that is another process.
 func TestContract(t *testing.T) {
-	storetest.Contract(t, func(t *testing.T) store.Store { return open(t, server.Options(folder())) })
+	contract := storetest.Contract
+	if Selected().IgnoresConditions {
+		contract = storetest.ContractWithoutConditions
+	}
+	contract(t, func(t *testing.T) store.Store { return open(t, server.Options(folder())) })
 }
 
 func TestSettings(t *testing.T) {

@@ -37,11 +37,7 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	binary, err := Binary(ctx, os.Stderr)
-	if err == nil {
-		server, err = Start(ctx, binary, dir)
-	}
-	if err != nil {
+	if server, err = StartSelected(ctx, dir); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

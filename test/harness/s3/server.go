@@ -23,9 +23,9 @@ const (
 	Bucket = "backups"
 	// Region is the server's.
 	Region = "us-east-1"
-	// AccessKeyID and SecretAccessKey are let in.
-	AccessKeyID     = "test-access"
-	SecretAccessKey = "test-secret"
+	// AccessKeyID and SecretAccessKey are let in. They have the format that Garage requires.
+	AccessKeyID     = "GK000000000000000000007e57"
+	SecretAccessKey = "7e577e577e577e577e577e577e577e577e577e577e577e577e577e577e577e57"
 
 	port         = "7070"
 	buildTimeout = 30 * time.Minute
@@ -35,6 +35,15 @@ const (
 
 // Binary finds the server's program, which is built if it is missing.
 func Binary(ctx context.Context, progress io.Writer) (string, error) {
+	dir, err := install(ctx, progress, "--s3")
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(dir, "versitygw"), nil
+}
+
+// install runs the installer of the tools with a flag, and returns the folder that it prints.
+func install(ctx context.Context, progress io.Writer, flag string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, buildTimeout)
 	defer cancel()
 	module, err := cluster.GoCommand(ctx, io.Discard, "env", "GOMOD")
@@ -42,11 +51,11 @@ func Binary(ctx context.Context, progress io.Writer) (string, error) {
 		return "", fmt.Errorf("find the object store: %w", err)
 	}
 	builder := filepath.Join(filepath.Dir(module), "tools", "build")
-	dir, err := cluster.GoCommand(ctx, progress, "-C", builder, "run", ".", "--s3")
+	dir, err := cluster.GoCommand(ctx, progress, "-C", builder, "run", ".", flag)
 	if err != nil {
-		return "", fmt.Errorf("find or build the object store (make tools does it alone): %w", err)
+		return "", fmt.Errorf("find or build the object store: %w", err)
 	}
-	return filepath.Join(strings.TrimSpace(dir), "versitygw"), nil
+	return strings.TrimSpace(dir), nil
 }
 
 // Server is an object store that can be stopped and started again with what it has.
@@ -58,6 +67,8 @@ type Server struct {
 
 	binary, address, log string
 	running              *process.Process
+	// backends are the processes that the running one depends on.
+	backends []*process.Process
 }
 
 // Start starts a server with an empty bucket, its files under dir, and waits until it
@@ -110,7 +121,15 @@ func (s *Server) listens(ctx context.Context) error {
 }
 
 // Stop kills the server, as a machine dies.
-func (s *Server) Stop() error { return s.running.Stop(syscall.SIGKILL) }
+func (s *Server) Stop() (err error) {
+	if s.running != nil {
+		err = s.running.Stop(syscall.SIGKILL)
+	}
+	for _, p := range s.backends {
+		err = errors.Join(err, p.Stop(syscall.SIGKILL))
+	}
+	return err
+}
 
 // Options are those of a client, in a folder of the bucket.
 func (s *Server) Options(prefix string) store.Options {
