@@ -222,6 +222,19 @@ test-oldest test-newest: tools
 	cd test && $(GO_TEST) -count=1 -timeout 30m ./harness/cluster ./suites/admission ./suites/parity
 	@$(RUN_TESTS) quick test/suites/etcd test/suites/talosmachine test/suites/talosrestore
 
+STORE_TARGETS := test-minio test-garage test-seaweedfs test-ceph
+STORE_TESTS   := Contract|SignedLinks|ObjectsAreLocked|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
+
+.PHONY: $(STORE_TARGETS)
+test-minio: ## Test the store's contract, backups and restores against MinIO, with Object Lock and encryption (needs micromamba)
+test-garage: ## Run the same tests against Garage, which has no conditional writes (needs micromamba)
+test-seaweedfs: ## Run the same tests against SeaweedFS (needs micromamba)
+test-ceph: ## Run the same tests against Ceph's radosgw (needs Debian and python3)
+$(STORE_TARGETS): test-%: tools
+	@$(TOOLS) --store $* >/dev/null
+	cd test && QUORATE_TEST_STORE=$* $(GO_TEST) -count=1 -p 1 -timeout 20m -run '^Test($(STORE_TESTS)|RestoreToATime|LiveRestore)$$' \
+		./harness/s3 ./suites/etcd ./suites/talosrestore
+
 .PHONY: test-crash
 test-crash: tools ## Crash the controllers before and after each call during scale-ins, upgrades, repairs, recoveries, machine removals and restores
 	@$(RUN_TESTS) all CrashMatrix

@@ -124,7 +124,7 @@ packages:
       - TestStagedRestore
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 44
+    minutes: 45
     alone:
       TestActionsAgainstObstacles: 19
       TestCrashMatrix: 25
@@ -221,3 +221,9 @@ targets:
   - {make: demo-talos, minutes: 2}
   - {make: demo-restore, minutes: 2}
   - {make: test-newest, minutes: 20}
+  # These include the installation of the store. They need micromamba or Debian, so keep them
+  # above the 4 minutes of the slices that every CI run chooses from.
+  - {make: test-minio, minutes: 5}
+  - {make: test-garage, minutes: 5}
+  - {make: test-seaweedfs, minutes: 5}
+  - {make: test-ceph, minutes: 5}

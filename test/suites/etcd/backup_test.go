@@ -33,9 +33,7 @@ type vault struct {
 
 func (p *plant) backUp() *vault {
 	p.t.Helper()
-	binary, err := s3.Binary(p.t.Context(), os.Stderr)
-	must(p.t, err)
-	server, err := s3.Start(p.t.Context(), binary, p.t.TempDir())
+	server, err := s3.StartSelected(p.t.Context(), p.t.TempDir())
 	must(p.t, err)
 	p.t.Cleanup(func() { _ = server.Stop() }) // a test may have stopped it
 	v := p.backUpTo(v1alpha1.ObjectStore{Endpoint: server.Endpoint, Bucket: s3.Bucket}, map[string]string{"accessKeyID": s3.AccessKeyID, "secretAccessKey": s3.SecretAccessKey})

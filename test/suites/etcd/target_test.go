@@ -94,6 +94,7 @@ func TestRestoreToATime(t *testing.T) {
 	v := p.backUp()
 	v.patch(`{"continuous":{"interval":"5s"}}`)
 	v.awaitRecorded(1, time.Time{})
+	v.awaitRestoreReady()
 	p.put("orders")
 	revision, before := p.contents()
 	moment := time.Now().UTC().Truncate(time.Second).Add(2 * time.Second)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -33,8 +32,11 @@ func TestLiveRestore(t *testing.T) {
 	var stopWriting func() writes
 	var acknowledged int64
 	done := restoreLive(t, "on-a-worker", play{
-		before: func() { seen, stopWriting = informs(t, "worker-1"), keepWriting(t) },
-		away:   func() { marker, acknowledged = markerAsStored(t), stopWriting().revision },
+		before: func() {
+			wantStoreChecked(t)
+			seen, stopWriting = informs(t, "worker-1"), keepWriting(t)
+		},
+		away: func() { marker, acknowledged = markerAsStored(t), stopWriting().revision },
 	})
 	if saved := safetySnapshotOf(t, done).Revision; acknowledged == 0 || saved < acknowledged {
 		t.Errorf("the safety snapshot ends at revision %d, and etcd acknowledged revision %d", saved, acknowledged)
@@ -110,6 +112,7 @@ func restoreLive(t *testing.T, name string, p play) *v1alpha1.TalosOperation {
 	resets := len(shared.Calls("Reset"))
 
 	order := restoreworld.Order(name, backup, snapshot)
+	order.Spec.EtcdRestore.AllowUnconditionalStore = s3.Selected().IgnoresConditions
 	must(t, shared.Client.Create(ctx, order))
 	must(t, shared.AtStep(ctx, order.Name, v1alpha1.StepWiping))
 	must(t, shared.Away(ctx))
@@ -184,11 +187,7 @@ var objects objectStore
 
 // startStore runs the object store, and declares the backup that keeps snapshots there.
 func startStore(ctx context.Context, dir string) (objectStore, error) {
-	binary, err := s3.Binary(ctx, os.Stderr)
-	if err != nil {
-		return objectStore{}, err
-	}
-	server, err := s3.Start(ctx, binary, dir)
+	server, err := s3.StartSelected(ctx, dir)
 	if err != nil {
 		return objectStore{}, err
 	}
