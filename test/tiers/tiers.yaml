@@ -225,5 +225,5 @@ targets:
   # above the 4 minutes of the slices that every CI run chooses from.
   - {make: test-minio, minutes: 5}
   - {make: test-garage, minutes: 5}
-  - {make: test-seaweedfs, minutes: 5}
+  - {make: test-seaweedfs, minutes: 6}
   - {make: test-ceph, minutes: 5}

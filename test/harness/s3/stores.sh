@@ -43,8 +43,6 @@ seaweedfs)
 	cat >s3.json <<-EOF
 		{"identities": [{"name": "test", "actions": ["Admin"], "credentials": [{"accessKey": "$ACCESS_KEY", "secretKey": "$SECRET_KEY"}]}]}
 	EOF
-	# A new master that adds several volumes at once first waits 15 s for more volume servers.
-	export WEED_MASTER_VOLUME_GROWTH_COPY_1=1
 	# SeaweedFS calls itself through sockets with fixed names in /tmp, so two servers would mix their data.
 	exec flock --no-fork /tmp/quorate-seaweedfs.lock \
 		weed server -ip "$HOST" -dir "$DIR" -master.telemetry=false -master.volumeSizeLimitMB 256 -volume.max 40 \
