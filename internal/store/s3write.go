@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
 const (
@@ -64,6 +65,13 @@ func (b *bucket) kmsKeyID() *string {
 		return nil
 	}
 	return &b.options.KMSKeyID
+}
+
+func (b *bucket) addEncryptionHeaders(o *s3.Options) {
+	o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue("X-Amz-Server-Side-Encryption", string(b.options.ServerSideEncryption)))
+	if key := b.options.KMSKeyID; key != "" {
+		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", key))
+	}
 }
 
 // orIfAbsent repeats a denied write with If-None-Match. A policy on AWS forbids overwriting by requiring that header.
@@ -121,6 +129,8 @@ type upload struct {
 	buffer []byte
 	parts  []types.CompletedPart
 	size   int64
+	// options are for the requests after the first.
+	options []func(*s3.Options)
 }
 
 // run begins with a full buffer.
@@ -161,9 +171,15 @@ func (u *upload) part(ctx context.Context, content []byte) error {
 	b := u.bucket
 	out, err := b.api.UploadPart(ctx, &s3.UploadPartInput{
 		Bucket: &b.bucket, Key: b.key(u.name), UploadId: u.id, PartNumber: &number, Body: bytes.NewReader(content), ContentMD5: contentMD5(content),
-	})
+	}, u.options...)
+	err = b.classify(err)
+	// MinIO applies a policy that requires encryption to each request of an upload. AWS rejects the headers there.
+	if errors.Is(err, ErrDenied) && b.options.ServerSideEncryption != "" && u.options == nil {
+		u.options = append(u.options, b.addEncryptionHeaders)
+		return u.part(ctx, content)
+	}
 	if err != nil {
-		return fmt.Errorf("send part %d: %w", number, b.classify(err))
+		return fmt.Errorf("send part %d: %w", number, err)
 	}
 	u.parts = append(u.parts, types.CompletedPart{PartNumber: &number, ETag: out.ETag})
 	u.size += int64(len(content))
@@ -176,7 +192,7 @@ func (u *upload) complete(ctx context.Context) (Info, error) {
 	err := orIfAbsent(func(ifNoneMatch *string) error {
 		_, err := b.api.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 			Bucket: &b.bucket, Key: b.key(u.name), UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}, IfNoneMatch: ifNoneMatch,
-		})
+		}, u.options...)
 		return b.classify(err)
 	})
 	info, metadata, seen := b.stat(ctx, u.name)
@@ -222,7 +238,8 @@ func (b *bucket) Sweep(ctx context.Context, before time.Time) error {
 			break
 		}
 		for _, u := range page.Uploads {
-			if checkName(trimPrefix(u.Key, b.prefix)) == nil && aws.ToTime(u.Initiated).Before(before) {
+			// SeaweedFS omits the time, and an upload of unknown age may still be running.
+			if checkName(trimPrefix(u.Key, b.prefix)) == nil && u.Initiated != nil && u.Initiated.Before(before) {
 				errs = append(errs, b.abort(ctx, u.Key, u.UploadId))
 			}
 		}

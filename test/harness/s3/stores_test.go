@@ -169,8 +169,7 @@ func TestEncryptionByTheStore(t *testing.T) {
 			putAndDownload(t, s, 100)
 			wantEncrypted("put", nil)
 			// MinIO also applies the policy to each part, for which the S3 API has no encryption header.
-			// Objects of 8 MiB or more therefore cannot be written under that policy.
-			putAndDownload(t, encrypting(t, server.Options(o.Prefix)), 9<<20)
+			putAndDownload(t, s, 9<<20)
 			wantEncrypted("put in parts", nil)
 			// The ETag of an encrypted object need not be the MD5 of its content.
 			storetest.Contract(t, func(t *testing.T) store.Store { return encrypting(t, server.Options(folder())) })
