@@ -59,7 +59,7 @@ packages:
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
 
-  - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10}}
+  - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 10}}
 
   - path: test/suites/admission
     ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestDemo, TestRollingRestartAndRotation]
