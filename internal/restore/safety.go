@@ -65,9 +65,13 @@ func (s *SafetySnapshots) Take(ctx context.Context, meta snapshot.Meta, nodes []
 
 // Finalize stops etcd's writes, and returns the name of a snapshot with all that were acknowledged. After CatchUp,
 // it only has to store the last changes. If those cannot be used, it takes a whole snapshot. The writes stay
-// stopped, even after an error.
-func (s *SafetySnapshots) Finalize(ctx context.Context, earlier string, nodes []Node) (string, error) {
-	defer s.Close()
+// stopped, even after an error. The recording then continues too, so that another attempt needs no whole snapshot.
+func (s *SafetySnapshots) Finalize(ctx context.Context, earlier string, nodes []Node) (_ string, err error) {
+	defer func() {
+		if err == nil {
+			s.Close()
+		}
+	}()
 	was, err := s.find(ctx, earlier)
 	if err != nil {
 		return "", err
@@ -79,7 +83,6 @@ func (s *SafetySnapshots) Finalize(ctx context.Context, earlier string, nodes []
 	if name, ok := s.saveChanges(ctx, was.Meta(), revision); ok {
 		return name, nil
 	}
-	s.Close()
 	meta, err := s.retake(ctx, was.Meta(), nodes)
 	return meta.Name, err
 }

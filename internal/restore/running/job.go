@@ -145,6 +145,10 @@ type run struct {
 	seen restoring.Observation
 	// caughtUp and finalized are set once this run is past the two steps that bring the safety snapshot up to date.
 	caughtUp, finalized bool
+	// catchUpFailed is set if the changes may not be recorded, so that a failed second step repeats the first one too.
+	catchUpFailed bool
+	// foundNoQuorum is set if the second step was given up for lack of a quorum, which may still return.
+	foundNoQuorum bool
 	// stop is nil unless the deadline of a write stop applies.
 	stop *writeStop
 	// refusals count answers without a code in a row.

@@ -30,6 +30,9 @@ type Safety interface {
 }
 
 func (r *run) needsFinalSnapshot(d restoring.Decision) bool {
+	if r.foundNoQuorum && (len(r.servingNodes()) == 0 || r.isWipeRequested()) {
+		return false
+	}
 	return r.Safety != nil && !r.finalized && r.marker.Pinned.Undo != "" && d.State.Step == v1alpha1.StepWiping &&
 		slices.ContainsFunc(d.Acts, func(a restoring.Act) bool { return a.Kind == restoring.ActReset }) &&
 		// Once a wipe has ended the quorum, whatever an earlier process has recorded is final.
@@ -47,7 +50,8 @@ func (r *run) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.caughtUp = true; failure != nil {
+	r.caughtUp, r.catchUpFailed, r.foundNoQuorum = true, failure != nil, false
+	if failure != nil {
 		r.Log.Info("failed to record the changes since the safety snapshot", "why", failure.Error())
 	}
 	if name == r.marker.Pinned.Undo {
@@ -57,6 +61,7 @@ func (r *run) catchUp(ctx context.Context) error {
 }
 
 func (r *run) takeFinalSnapshot(ctx context.Context) error {
+	wereStopped := r.marker.WritesStopped
 	r.marker.WritesStopped = true // If this process is killed, the deadline also covers the next one's catch-up.
 	if err := r.save(ctx, true); err != nil {
 		return err
@@ -71,9 +76,10 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 	}
 	r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
 	if r.stop == nil { // etcd has no quorum, and the restore is its cure.
-		r.finalized = true
+		r.foundNoQuorum, r.caughtUp, r.marker.WritesStopped = true, false, wereStopped
 		return nil
 	}
+	r.caughtUp = !r.catchUpFailed
 	r.stop.hasStalled = errors.Is(failure, progress.ErrStalled)
 	if !r.isWriteStopOverdue() {
 		r.stop.lastErr = failure
@@ -85,6 +91,8 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 // The marker in the folder is not enough, because the folder may be wiped with its node.
 func (r *run) requireSavedWrites(ctx context.Context, d restoring.Decision) error {
 	switch {
+	case r.stop == nil && r.needsFinalSnapshot(d): // The step's time limit bounds the attempts.
+		return errors.New("complete the safety snapshot: etcd has a quorum, but did not respond when its writes were to be stopped")
 	case !r.canServeAgain():
 	case r.stop.lastErr != nil && r.needsFinalSnapshot(d):
 		return fmt.Errorf("complete the safety snapshot: %w", r.stop.lastErr)

@@ -144,3 +144,53 @@ func TestLimitsGrowWithTheDatabase(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedFinalSnapshotStartsAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		elections, storeFailures int
+		want                     Outcome
+	}{
+		"an election hides the quorum":              {elections: 1, want: Done},
+		"an election precedes every write stop":     {elections: 1 << 30, want: Paused},
+		"the store is away during the catch-up too": {storeFailures: 1, want: Done},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPlay()
+				p.prepare = func(_ *world, m *restore.Marker) { m.Pinned.Undo = "first" }
+				p.begin()
+				attempts, safety := 0, &fakeSafety{}
+				safety.catchUp = func() (string, error) {
+					for _, n := range p.w.nodes {
+						n.shut = attempts < c.elections
+					}
+					if attempts < c.storeFailures {
+						return "first", errGone
+					}
+					return "first", nil
+				}
+				safety.during = func() error {
+					for _, n := range p.w.nodes {
+						if n.shut = false; !n.wipeAt.IsZero() {
+							t.Errorf("the wipe of %s was requested before the final snapshot", n.name)
+						}
+					}
+					if attempts++; attempts <= c.elections+c.storeFailures {
+						return errGone
+					}
+					return nil
+				}
+				job := p.second(p.desk.id, false)
+				job.Safety = safety
+				got, err := job.Run(t.Context())
+				if got.Outcome != c.want || (p.w.wipes > 0) != (c.want == Done) {
+					t.Fatalf("got %q (%s, %v) after %d wipes, want %q", got.Outcome, got.Why, err, p.w.wipes, c.want)
+				}
+				const want = "catch up, finalize, catch up, finalize, supersede first, close"
+				if calls, warning := strings.Join(safety.calls, ", "), got.Marker.Pinned.UndoWarning; c.want == Done && (calls != want || warning != "") {
+					t.Errorf("got the calls %q and the warning %q, want %q and no warning", calls, warning, want)
+				}
+			})
+		})
+	}
+}
