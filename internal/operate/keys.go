@@ -91,6 +91,9 @@ func (p *KeysPlan) chooseSource(ctx context.Context, kube client.Reader, e *v1al
 			p.Source += " at " + conditions.Time(t.Time)
 		}
 	}
+	if !e.Status.Repair.OverwrittenDispute.IsZero() {
+		p.Source += "; one version of the members' data was overwritten, and the version that is left may be wrong"
+	}
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -17,16 +18,21 @@ func atHour(hour int) *metav1.Time {
 	return &metav1.Time{Time: time.Date(2030, 1, 2, hour, 0, 0, 0, time.UTC)}
 }
 
-// planWithRecording plans for an Etcd whose backup has recorded from two to eight o'clock.
-func planWithRecording(t *testing.T, status v1alpha1.EtcdStatus, r EtcdRequest) *EtcdPlan {
-	t.Helper()
+// etcdWithRecording returns an Etcd whose backup has recorded from two to eight o'clock.
+func etcdWithRecording(status v1alpha1.EtcdStatus) (client.Client, *v1alpha1.Etcd) {
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
 	b.Spec.EtcdRef.Name = "main"
 	b.Status.Snapshots = []v1alpha1.Snapshot{{Name: ofSixOClock, Time: *atHour(6), Revision: 600}, {Name: ofTwoOClock, Time: *atHour(2), Revision: 200}}
 	b.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: *atHour(2), To: *atHour(8), FromRevision: 200, ToRevision: 800}}}
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: new(int32(3))}, Status: status}
 	e.Status.ClusterID, e.Status.Replicas = "c1", 3
-	p, err := PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build(), e, r)
+	return fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build(), e
+}
+
+func planWithRecording(t *testing.T, status v1alpha1.EtcdStatus, r EtcdRequest) *EtcdPlan {
+	t.Helper()
+	kube, e := etcdWithRecording(status)
+	p, err := PlanEtcd(t.Context(), kube, e, r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,5 +81,17 @@ func TestPlanOfARestoreInADispute(t *testing.T) {
 	}
 	if p := planWithRecording(t, status, EtcdRequest{WithoutUndo: true}); p.Blocked != "" {
 		t.Errorf("without a safety snapshot: %s", p.Blocked)
+	}
+}
+
+func TestKeysPlanWarnsOfDataAfterAnOverwrite(t *testing.T) {
+	for _, target := range []*v1alpha1.RestoreTarget{nil, {Time: atHour(7)}, {Revision: 700}} {
+		for _, dispute := range []metav1.Time{{}, *atHour(3)} {
+			kube, e := etcdWithRecording(v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{OverwrittenDispute: dispute}})
+			p := &KeysPlan{Order: v1alpha1.EtcdOperationSpec{RestoreKeys: &v1alpha1.KeysRestore{}}}
+			if err := p.chooseSource(t.Context(), kube, e, KeysRequest{Target: target}); err != nil || strings.Contains(p.Source, "may be wrong") == dispute.IsZero() {
+				t.Errorf("got the source %q (%v), want a warning: %t", p.Source, err, !dispute.IsZero())
+			}
+		}
 	}
 }
