@@ -128,14 +128,20 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 }
 
 func TestUnschedulableMajorityNeedsNoRecoveryWhileItsNodesAreReady(t *testing.T) {
+	taint := func(key string) func(*corev1.Node) {
+		return func(n *corev1.Node) { n.Spec.Taints = []corev1.Taint{{Key: key, Effect: corev1.TaintEffectNoSchedule}} }
+	}
 	for name, c := range map[string]struct {
 		change    func(*corev1.Node)
 		isAdvised bool
 	}{
-		"cordoned":  {func(n *corev1.Node) { n.Spec.Unschedulable = true }, false},
-		"full":      {func(n *corev1.Node) { n.Status.Allocatable = nil }, false},
-		"not ready": {func(n *corev1.Node) { n.Status.Conditions = nil }, true},
-		"replaced":  {func(n *corev1.Node) { *n = *readyNode("new-" + n.Name) }, true},
+		"cordoned":            {func(n *corev1.Node) { n.Spec.Unschedulable = true }, false},
+		"full":                {func(n *corev1.Node) { n.Status.Allocatable = nil }, false},
+		"tainted by a cordon": {taint(corev1.TaintNodeUnschedulable), false},
+		"short of disk space": {taint(corev1.TaintNodeDiskPressure), false},
+		"reserved for others": {taint("example.com/gpu"), true},
+		"not ready":           {func(n *corev1.Node) { n.Status.Conditions = nil }, true},
+		"replaced":            {func(n *corev1.Node) { *n = *readyNode("new-" + n.Name) }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := healthyLifeWithTLS(t)

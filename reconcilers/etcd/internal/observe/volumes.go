@@ -45,7 +45,7 @@ func (o *Observer) ReadMountable(ctx context.Context) {
 		}
 		if s.Clock.Since(known.readAt) >= nodesInterval {
 			known.readAt = s.Clock.Now()
-			if found, err := o.hasReadyNode(ctx, known.volume); err != nil {
+			if found, err := o.hasReadyNode(ctx, s.Pod(i), known.volume); err != nil {
 				o.Out.Log.V(1).Info("cannot check which nodes can mount the volume", "pvc", pvc.Name, "why", err.Error())
 			} else {
 				known.hasReadyNode = found
@@ -57,14 +57,26 @@ func (o *Observer) ReadMountable(ctx context.Context) {
 	}
 }
 
-func (o *Observer) hasReadyNode(ctx context.Context, volumeName string) (found bool, _ error) {
+func (o *Observer) hasReadyNode(ctx context.Context, pod *corev1.Pod, volumeName string) (found bool, _ error) {
 	volume, err := cycle.Get[corev1.PersistentVolume](ctx, o.Live, client.ObjectKey{Name: volumeName})
 	if volume == nil {
 		return false, err
 	}
 	err = kube.EachPage(ctx, o.Live, kube.NodesPerPage, func(nodes *corev1.NodeList) bool {
-		found = slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return successor.IsNodeReady(&node) && successor.CanMount(&node, volume) })
+		found = slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool {
+			return successor.CanMount(&node, volume) && couldRun(node, pod, o.State.Pods)
+		})
 		return !found
 	})
 	return found, err
+}
+
+// temporaryTaints are those of a node that is cordoned or full.
+var temporaryTaints = []string{corev1.TaintNodeUnschedulable, corev1.TaintNodeMemoryPressure, corev1.TaintNodeDiskPressure, corev1.TaintNodePIDPressure}
+
+// couldRun reports whether a node would take a pod if the node were uncordoned and had room.
+func couldRun(node corev1.Node, pod *corev1.Pod, members []corev1.Pod) bool {
+	node.Spec.Unschedulable = false
+	node.Spec.Taints = slices.DeleteFunc(slices.Clone(node.Spec.Taints), func(t corev1.Taint) bool { return slices.Contains(temporaryTaints, t.Key) })
+	return successor.WhyNotOn(&node, pod, members) == ""
 }

@@ -57,7 +57,8 @@ type Observed struct {
 	ViewErr error
 	// HasRecordedChanges is set if a continuous backup has writes that no snapshot has. It is read only with status.disks.
 	HasRecordedChanges bool
-	// Mountable names the unschedulable pods whose volume a ready node can mount. It is read only with status.disks.
+	// Mountable names the unschedulable pods whose volume can be mounted on a ready node that would take them,
+	// apart from a cordon or a lack of room. It is read only with status.disks.
 	Mountable []string
 	// Space is what package maintenance has noted for the diagnosis of NOSPACE.
 	Space *SpaceNotes

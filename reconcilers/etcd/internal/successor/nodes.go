@@ -124,8 +124,8 @@ func CanMount(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 	return matches || err != nil
 }
 
-// IsNodeReady reports whether a node's condition Ready is True.
-func IsNodeReady(node *corev1.Node) bool {
+// isNodeReady reports whether a node's condition Ready is True.
+func isNodeReady(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
@@ -141,7 +141,7 @@ func WhyNotOn(node *corev1.Node, pod *corev1.Pod, members []corev1.Pod) string {
 	if _, repels := untolerated(corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}); repels && node.Spec.Unschedulable {
 		return "is cordoned"
 	}
-	if !IsNodeReady(node) {
+	if !isNodeReady(node) {
 		return "is not ready"
 	}
 	if taint, repels := untolerated(node.Spec.Taints...); repels {
