@@ -253,3 +253,29 @@ func TestKillDoesNotRollBackOptions(t *testing.T) {
 		}
 	}
 }
+
+func TestKillRollsBackOptionsThatNeedMoreMemory(t *testing.T) {
+	for _, c := range []struct {
+		verified, wanted render.Options
+		isRejected       bool
+	}{
+		{nil, render.Options{"snapshot-count": "50000"}, true},
+		{nil, render.Options{"snapshot-count": "1000", "backend-batch-limit": "20000"}, true},
+		{nil, render.Options{"backend-batch-interval": "1s"}, true},
+		{render.Options{"snapshot-count": "1000"}, render.Options{"log-level": "warn"}, true},
+		{render.Options{"snapshot-count": "100000"}, render.Options{"snapshot-count": "50000"}, false},
+		{nil, render.Options{"snapshot-count": "10000", "log-level": "warn"}, false},
+	} {
+		l := healthyLifeWithTLS(t)
+		options, err := json.Marshal(c.wanted)
+		noError(t, err)
+		l.edit(func(s *v1alpha1.EtcdSpec) { noError(t, json.Unmarshal(options, &s.Etcd.Options)) })
+		l.etcd().Status.Options.Verified = c.verified
+		metav1.SetMetaDataAnnotation(&l.pod(2).ObjectMeta, render.SpecOptionsAnnotation, c.wanted.Hash())
+		l.crashLoop(corev1.ContainerStateTerminated{ExitCode: 137, Reason: "OOMKilled"})
+		l.reconcileOnly(1)
+		if got := l.etcd().Status.Options; (got.Rejected != "") != c.isRejected {
+			t.Errorf("from %v to %v: got %+v, want a rollback: %t", c.verified, c.wanted, got, c.isRejected)
+		}
+	}
+}

@@ -122,11 +122,7 @@ func memoryRemedy(s *state.Observed, pod *corev1.Pod, container string) string {
 }
 
 func snapshotCount(s *state.Observed) string {
-	byDefault := "10000"
-	if render.ReleaseOf(s.Set).Minor == 5 {
-		byDefault = "100000"
-	}
-	return cmp.Or(string(s.Names.Options()["snapshot-count"]), byDefault)
+	return fmt.Sprint(s.Names.Options().MemorySettings(render.ReleaseOf(s.Set))["snapshot-count"])
 }
 
 func podSettings(s *state.Observed) v1alpha1.PodSettings {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/etcd/login"
 )
 
@@ -103,6 +104,43 @@ func (o Options) Hash() string {
 func (o Options) Check() error {
 	_, err := o.parse(false)
 	return err
+}
+
+// MemorySettings returns the options with which etcd's memory use grows, with the release's defaults for unset ones.
+func (o Options) MemorySettings(release guard.Release) map[string]int64 {
+	out := map[string]int64{
+		"backend-batch-interval": int64(100 * time.Millisecond),
+		"backend-batch-limit":    10_000,
+		"compaction-batch-limit": 1000,
+		"max-concurrent-streams": 1<<32 - 1,
+		"max-request-bytes":      1536 << 10,
+		"max-txn-ops":            128,
+		"snapshot-count":         10_000,
+	}
+	if release.Minor == 5 {
+		out["snapshot-count"] = 100_000
+	}
+	parsed, _ := o.parse(false) // Invalid options are never applied.
+	for name := range out {
+		switch value := parsed[name].(type) {
+		case int64:
+			out[name] = value
+		case time.Duration:
+			out[name] = int64(value)
+		}
+	}
+	return out
+}
+
+// NeedMoreMemory reports whether any of the MemorySettings is higher than with the earlier options.
+func (o Options) NeedMoreMemory(earlier Options, release guard.Release) bool {
+	before := earlier.MemorySettings(release)
+	for name, value := range o.MemorySettings(release) {
+		if value > before[name] {
+			return true
+		}
+	}
+	return false
 }
 
 func (o Options) parse(for35 bool) (map[string]any, error) {

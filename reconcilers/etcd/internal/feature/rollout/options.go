@@ -15,8 +15,8 @@ import (
 // the rolling update is not enough after a crash: any pod that Kubernetes recreates would crash too. The
 // template therefore returns to the verified options, which also heals the first pod.
 //
-// A kill is no verdict on the options. A starting member needs memory for the log that it wrote with the
-// earlier options, and the new ones may be the remedy, such as a lower snapshot-count.
+// A kill counts only against options that need more memory. A starting member needs memory for the log that it
+// wrote with the earlier options, and the new ones may be the remedy, such as a lower snapshot-count.
 func (r *Reconciler) VerifyOptions(ctx context.Context) error {
 	s, status := r.State, &r.Out.Status.Options
 	wanted := s.Names.Options()
@@ -32,7 +32,8 @@ func (r *Reconciler) VerifyOptions(ctx context.Context) error {
 		case pod.Annotations[render.SpecOptionsAnnotation] != wanted.Hash():
 		case conditions.IsPodReady(pod):
 			status.Verified = maps.Clone(wanted)
-		case len(wanted) > 0 && diagnose.EtcdCrash(s, pod) != "" && !diagnose.WasEtcdKilled(pod):
+		case diagnose.WasEtcdKilled(pod) && !wanted.NeedMoreMemory(status.Verified, render.ReleaseOf(s.Set)):
+		case len(wanted) > 0 && diagnose.EtcdCrash(s, pod) != "":
 			status.Rejected, status.Message = wanted.Hash(), conditions.Cut("in pod "+pod.Name+", "+diagnose.EtcdCrash(s, pod), 1024)
 			if err := r.Out.WriteStatus(ctx); err != nil { // The pod is about to be replaced.
 				return err
