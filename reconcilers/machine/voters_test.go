@@ -92,7 +92,7 @@ func (p *played) setWrongVoters(t *testing.T, name string, status metav1.Conditi
 
 func TestRemovalWithWrongVoters(t *testing.T) {
 	const refusal = "Cannot remove etcd member cp-4 of machine cp-4: etcd has the wrong voters on cp-2, and could lose acknowledged writes without cp-4; " +
-		"first follow the remedy in the TalosMachine's condition WrongVoters."
+		"first follow the remedy in the TalosMachine's condition WrongVoters, or "
 	engine := newEngine(t)
 	for name, c := range map[string]struct {
 		wrong   []string
@@ -137,4 +137,30 @@ func TestRemovalWithWrongVoters(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDeletingTheAffectedMachineFreesTheRemovalOfADeadVoter(t *testing.T) {
+	engine := newEngine(t)
+	synctest.Test(t, func(t *testing.T) {
+		machines := controlPlanes(4)
+		affected, dead := machines[1], machines[3]
+		affected.SetAnnotations(dead.GetAnnotations())
+		affected.SetFinalizers(dead.GetFinalizers())
+		p := newPlayed(t, engine, machines...)
+		r := p.reconciler(immortal())
+		p.members[3].Healthy = false
+		p.setWrongVoters(t, "cp-2", metav1.ConditionTrue)
+		says(t, p.goes(t, r, "cp-4"), metav1.ConditionFalse, v1alpha1.ReasonRemovalRefused, "delete that TalosMachine")
+		if err := p.api.Delete(t.Context(), affected); err != nil {
+			t.Fatal(err)
+		}
+		for range 20 {
+			p.goes(t, r, "cp-4")
+			p.goes(t, r, "cp-2")
+			synctest.Wait()
+		}
+		if first, second := p.goes(t, r, "cp-2"), p.goes(t, r, "cp-4"); first != nil || second != nil || len(p.members) != 2 {
+			t.Errorf("got %+v and %+v with %d members, want both removals to be complete", first, second, len(p.members))
+		}
+	})
 }

@@ -157,7 +157,8 @@ func CheckVoters(verdict guard.Removal, target guard.Member, members []guard.Mem
 	if len(affected) > 0 {
 		verdict.Safe = false
 		verdict.Why = fmt.Sprintf("etcd has the wrong voters on %s, and could lose acknowledged writes without %s; "+
-			"first follow the remedy in the TalosMachine's condition WrongVoters", strings.Join(affected, ", "), target.Label())
+			"first follow the remedy in the TalosMachine's condition WrongVoters, or save the affected member's data as described there and "+
+			"delete that TalosMachine, which may require a replacement or a lower spec.controlPlane.count", strings.Join(affected, ", "), target.Label())
 	}
 	return verdict
 }
