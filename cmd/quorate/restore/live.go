@@ -93,7 +93,7 @@ func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.follow, "follow", false, "Show progress until the restore ends.")
 	flags.BoolVar(&o.yes, "yes", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
 	flags.StringVar(&o.confirm, "confirm", "", "Name of the cluster, to confirm the restore without typing the name at the prompt.")
-	flags.BoolVar(&o.withoutUndo, "without-undo", false, "Do not take a safety snapshot of the current data before the restore.")
+	flags.BoolVar(&o.withoutUndo, "without-undo", false, "Do not take a safety snapshot of the current data before the restore. When resuming an offline restore, do not complete the existing one.")
 	flags.DurationVar(&o.writeStopDeadline, "write-stop-deadline", 0, "How long writes may be stopped before the point of no return, from 30s to 24h. After that, writes resume and the restore pauses. Defaults to 5m plus 2m per GiB.")
 	flags.BoolVar(&o.weakStore, "allow-unconditional-store", false, "Allow an object store that ignores conditional writes.")
 	flags.BoolVar(&o.allowUnsigned, "allow-unsigned", false, "Restore the snapshot named by --snapshot even if no valid signature shows that this cluster's controller took it.")
