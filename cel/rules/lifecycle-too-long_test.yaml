@@ -2,7 +2,7 @@ rule: lifecycle-too-long
 defaults:
   old: {spec: {etcdRef: {name: orders}, identityRef: {name: key}, schedule: '@hourly', objectStore: {bucket: backups}}}
   message: >-
-    This spec.lifecycleExpirationDays is refused: so many objects would accumulate that backups would stop. Hourly snapshots allow 90 days, and a continuous backup allows three days for each second of its interval. Take snapshots less often, raise spec.continuous.interval, or lower the age of the bucket's rule and this field. (lifecycle-too-long)
+    This spec.lifecycleExpirationDays is refused: so many objects would accumulate that backups would stop. Hourly snapshots allow 90 days, more frequent ones allow proportionally fewer, and a continuous backup allows three days for each second of its interval. Take snapshots less often, raise spec.continuous.interval, or lower the age of the bucket's rule and this field. (lifecycle-too-long)
 cases:
 - name: no lifecycle rule
   patch: {spec: {continuous: {}}}
@@ -15,6 +15,12 @@ cases:
   expect: deny
 - name: the same by cron
   patch: {spec: {lifecycleExpirationDays: 91, schedule: '17 * * * *'}}
+  expect: deny
+- name: every ten minutes for 15 days
+  patch: {spec: {lifecycleExpirationDays: 15, schedule: '*/10 * * * *'}}
+  expect: allow
+- name: every ten minutes for a day more
+  patch: {spec: {lifecycleExpirationDays: 16, schedule: '*/10 * * * *'}}
   expect: deny
 - name: daily snapshots for a year
   patch: {spec: {lifecycleExpirationDays: 365, schedule: '0 3 * * *'}}

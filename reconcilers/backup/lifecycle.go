@@ -16,6 +16,8 @@ const (
 	day = 24 * time.Hour
 	// expiryNotice is how long before its expiry a snapshot is reported, unless that is more than half of its life.
 	expiryNotice = 7 * day
+	// expiryDelay is how long a store may take to apply its rule.
+	expiryDelay = 7 * day
 	// maxUnpruned snapshots leave some room in maxCatalog. It is enough for 90 days of hourly snapshots.
 	maxUnpruned = 2_300
 )
@@ -63,6 +65,17 @@ func (l lifecycle) conflict(spec v1alpha1.TalosEtcdBackupSpec, since time.Time, 
 		return fmt.Sprintf("%s, which leaves %d of the %d snapshots to retain. Lower spec.retention and spec.keep, %s", rule, scheduled, retained, longerRule)
 	case spec.Continuous != nil && windowOf(spec)+longestGap > time.Duration(l):
 		return fmt.Sprintf("%s, but the window needs a snapshot from up to %s before its start. Shorten spec.continuous.window, %s", rule, longestGap, longerRule)
+	}
+	return ""
+}
+
+// overdue says that the rule does not work, or returns "".
+func (l lifecycle) overdue(entries []Entry, now time.Time) string {
+	for _, e := range slices.Backward(entries) {
+		if written := e.MetaObject.Modified; !written.IsZero() && l.hasExpired(written, now.Add(-expiryDelay)) {
+			return fmt.Sprintf("Snapshot %s is still in the store, more than a week after spec.lifecycleExpirationDays. "+
+				"Check that the bucket has a lifecycle rule with that age for the backup's prefix.", e.Name)
+		}
 	}
 	return ""
 }
@@ -120,11 +133,9 @@ func (c *summary) reportRetention() {
 	rule := lifecycleOf(spec)
 	failure := cmp.Or(remembered.pruning.trouble, remembered.partDeletions.trouble)
 	if rule.isSet() {
-		stored := 0
-		if c.seen != nil {
-			stored = len(c.seen.Whole) + len(c.seen.NotTaken)
-		}
-		failure = trouble{reason: v1alpha1.ReasonLifecycleRule, text: rule.conflict(spec, c.backup.GetCreationTimestamp().Time, stored)}
+		seen := cmp.Or(c.seen, &Catalog{})
+		conflict := rule.conflict(spec, c.backup.GetCreationTimestamp().Time, len(seen.Whole)+len(seen.NotTaken))
+		failure = trouble{reason: v1alpha1.ReasonLifecycleRule, text: cmp.Or(conflict, rule.overdue(seen.Whole, c.Clock.Now()))}
 	}
 	c.setWarning(v1alpha1.ConditionRetentionFailed, failure.reason, failure.text)
 

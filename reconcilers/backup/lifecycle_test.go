@@ -185,3 +185,16 @@ func TestPartsThatStayAreMergedOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestMissingLifecycleRuleIsReported(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		w.expireAfter(2)
+		w.aged()
+		w.write(8 * day)
+		w.run()
+		w.warns(v1alpha1.ConditionRetentionFailed, "")
+		w.write(2 * day)
+		w.run()
+		w.warns(v1alpha1.ConditionRetentionFailed, "is still in the store")
+	})
+}

@@ -58,6 +58,16 @@ func keptByAge(entries []Entry, keep v1alpha1.KeepPolicy) map[string]bool {
 	return names
 }
 
+// daysBeforeRestore returns the last snapshot of each day before a restore of the last week. A Talos restore also
+// reverts the backup's spec, and the user needs time to set spec.keep again.
+func (c Catalog) daysBeforeRestore(now time.Time) map[string]bool {
+	var before []Entry
+	if i := slices.IndexFunc(c.Whole, func(e Entry) bool { return e.UndoOf != "" && now.Sub(e.Time) < undoAge }); i >= 0 {
+		before = slices.DeleteFunc(slices.Clone(c.Whole), func(e Entry) bool { return !e.Time.Before(c.Whole[i].Time.Truncate(day)) })
+	}
+	return keptByAge(before, v1alpha1.KeepPolicy{Daily: maxListed})
+}
+
 // fitStatus returns the catalog without the surplus snapshots that would keep retained ones out of the status, as they
 // do in a bucket that Quorate does not prune. The oldest one stays, because its loss reveals a rule that deletes too early.
 func (c Catalog) fitStatus(spec v1alpha1.TalosEtcdBackupSpec, now time.Time) (_ Catalog, unlisted []v1alpha1.Snapshot) {

@@ -138,7 +138,7 @@ func judgeProbe(err error) metav1.Condition {
 	case errors.Is(err, store.ErrUnconditional):
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonNoConditionalWrites,
 			Message: "The store has no conditional writes, so it cannot exclude a second restore. " +
-				"Use another store, or pass --allow-unconditional-store to a restore and make sure that no other one runs."}
+				"Use another store, or pass --allow-unconditional-store to a live restore and make sure that no other one runs."}
 	}
 	return unchecked("conditional writes", err)
 }

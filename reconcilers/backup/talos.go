@@ -119,13 +119,13 @@ func staying(machines []v1alpha1.TalosMachine) []v1alpha1.TalosMachine {
 }
 
 // pinned are the snapshots that operations of the cluster name which are not at their
-// end.
+// end, and those that a spec.keep may have retained before a restore reverted it.
 func (c *talosSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	all := &v1alpha1.TalosOperationList{}
 	if err := c.Live.List(ctx, all, client.InNamespace(c.object.Namespace)); err != nil {
 		return nil, fmt.Errorf("list TalosOperations: %w", err)
 	}
-	names := map[string]bool{}
+	names := c.seen.daysBeforeRestore(c.Clock.Now())
 	for _, op := range all.Items {
 		if r := op.Spec.EtcdRestore; r != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[r.Snapshot] = true
