@@ -30,47 +30,56 @@ func talosPlan(root string) (*plan, error) {
 	}}}, nil
 }
 
-// patchTalos gives the EPHEMERAL volume of a container a location, without which Talos refuses to reset it.
-// An overlay cannot replace a file of the module cache, so work gets a copy of the module and a go.mod that uses it.
+// patch replaces one text in a file of a module.
+type patch struct{ module, file, before, after string }
+
+const locateVolume = "func handleSimpleVolumeTypes(vc ManagerContext) bool {\n"
+
+var talosPatches = []patch{
+	// Talos refuses to reset the EPHEMERAL volume of a container unless it has a location.
+	{talosModule, "internal/app/machined/pkg/controllers/block/internal/volumes/locate.go", locateVolume,
+		locateVolume + `if vc.Cfg.Metadata().ID() == "EPHEMERAL" { vc.Status.Location = "/dev/simulated" }` + "\n"},
+	// This library does not compile with a Go that it does not know. Only debug builds run the file's code.
+	{"github.com/siderolabs/go-debug", "debug_on_124.go", " && !go1.27", ""},
+}
+
+// patchTalos gives work patched copies of the modules, and a go.mod that uses them, because an overlay cannot
+// replace a file of the module cache.
 func patchTalos(ctx context.Context, module, work string) error {
-	const (
-		file   = "internal/app/machined/pkg/controllers/block/internal/volumes/locate.go"
-		anchor = "func handleSimpleVolumeTypes(vc ManagerContext) bool {\n"
-		added  = `if vc.Cfg.Metadata().ID() == "EPHEMERAL" { vc.Status.Location = "/dev/simulated" }` + "\n"
-	)
-	download := exec.CommandContext(ctx, "go", "mod", "download", "-json", talosModule)
-	download.Dir = module
+	mod, modErr := os.ReadFile(filepath.Join(module, "go.mod"))
+	sum, sumErr := os.ReadFile(filepath.Join(module, "go.sum"))
+	if err := errors.Join(modErr, sumErr, os.RemoveAll(work)); err != nil {
+		return fmt.Errorf("patch Talos: %w", err)
+	}
+	for _, p := range talosPatches {
+		copied := filepath.Join(work, filepath.Base(p.module))
+		if err := p.apply(ctx, module, copied); err != nil {
+			return fmt.Errorf("patch %s: %w", p.module, err)
+		}
+		mod = fmt.Appendf(mod, "replace %s => %q\n", p.module, copied)
+	}
+	return errors.Join(os.WriteFile(filepath.Join(work, "go.mod"), mod, 0o644), os.WriteFile(filepath.Join(work, "go.sum"), sum, 0o644))
+}
+
+// apply copies the version of the module that pinnedBy requires, and edits the copy.
+func (p patch) apply(ctx context.Context, pinnedBy, copied string) error {
+	download := exec.CommandContext(ctx, "go", "mod", "download", "-json", p.module)
+	download.Dir = pinnedBy
 	out, err := download.Output()
 	var found struct{ Dir string }
 	if err = errors.Join(err, json.Unmarshal(out, &found)); err != nil {
-		return fmt.Errorf("download Talos: %w: %s", err, out)
+		return fmt.Errorf("download the module: %w: %s", err, out)
 	}
-	copied := filepath.Join(work, "talos")
-	if err := errors.Join(os.RemoveAll(work), os.CopyFS(copied, os.DirFS(found.Dir))); err != nil {
-		return fmt.Errorf("copy Talos: %w", err)
+	if err := os.CopyFS(copied, os.DirFS(found.Dir)); err != nil {
+		return err
 	}
-	edit := func(from, to string, change func([]byte) []byte) error {
-		content, err := os.ReadFile(from)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(to, change(content), 0o644)
+	file := filepath.Join(copied, p.file)
+	source, err := os.ReadFile(file)
+	if err != nil {
+		return err
 	}
-	var missing error
-	err = errors.Join(
-		edit(filepath.Join(copied, file), filepath.Join(copied, file), func(source []byte) []byte {
-			if !bytes.Contains(source, []byte(anchor)) {
-				missing = fmt.Errorf("%s has no line %q", file, anchor)
-			}
-			return bytes.Replace(source, []byte(anchor), []byte(anchor+added), 1)
-		}),
-		edit(filepath.Join(module, "go.mod"), filepath.Join(work, "go.mod"), func(mod []byte) []byte {
-			return fmt.Appendf(mod, "replace %s => %q\n", talosModule, copied)
-		}),
-		edit(filepath.Join(module, "go.sum"), filepath.Join(work, "go.sum"), bytes.Clone),
-	)
-	if err = errors.Join(err, missing); err != nil {
-		return fmt.Errorf("patch Talos: %w", err)
+	if !bytes.Contains(source, []byte(p.before)) {
+		return fmt.Errorf("%s does not contain %q", p.file, p.before)
 	}
-	return nil
+	return os.WriteFile(file, bytes.Replace(source, []byte(p.before), []byte(p.after), 1), 0o644)
 }
