@@ -56,7 +56,7 @@ func TestBucketThatNeverForgets(t *testing.T) {
 	isHealthy := func(s v1alpha1.TalosEtcdBackupStatus) bool {
 		return meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionReady) && meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionRetentionFailed) == nil
 	}
-	v.patch(`{"lifecycleExpirationDays":800}`) // The age has to fit the yearly schedule.
+	v.patch(`{"schedule":"@daily","lifecycleExpirationDays":10}`) // The age has to fit both the schedule and the interval.
 	v.until("the lifecycle rule to end the pruning", isHealthy)
 	earlier := len(proxy.Seen())
 	v.restoreAndUndo("second")
