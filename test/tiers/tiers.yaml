@@ -59,7 +59,7 @@ packages:
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
 
-  - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 10}}
+  - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
 
   - path: test/suites/admission
     ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestDemo, TestRollingRestartAndRotation]
@@ -223,7 +223,7 @@ targets:
   - {make: test-newest, minutes: 20}
   # These include the installation of the store. They need micromamba or Debian, so keep them
   # above the 4 minutes of the slices that every CI run chooses from.
-  - {make: test-minio, minutes: 5}
-  - {make: test-garage, minutes: 5}
-  - {make: test-seaweedfs, minutes: 6}
-  - {make: test-ceph, minutes: 5}
+  - {make: test-minio, minutes: 7}
+  - {make: test-garage, minutes: 6}
+  - {make: test-seaweedfs, minutes: 8}
+  - {make: test-ceph, minutes: 7}
