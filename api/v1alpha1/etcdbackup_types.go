@@ -114,17 +114,31 @@ type EtcdBackupList struct {
 	Items           []EtcdBackup `json:"items"`
 }
 
-// Backup is an EtcdBackup or a TalosEtcdBackup.
+// Backup is an EtcdBackup, a TalosEtcdBackup or an ExternalEtcdBackup.
 //
 // +kubebuilder:object:generate=false
 type Backup interface {
 	metav1.Object
 	runtime.Object
-	// BackupSpec returns the fields that both kinds have. ClusterRef names the Etcd or the
-	// TalosCluster.
+	// BackupSpec returns the fields that all kinds have. ClusterRef names the Etcd or the
+	// TalosCluster, or begins with ExternalClusterPrefix.
 	BackupSpec() TalosEtcdBackupSpec
 	// BackupStatus returns the object's own status.
 	BackupStatus() *TalosEtcdBackupStatus
+}
+
+// BackupWithIdentity is a backup whose snapshots are encrypted with an age identity.
+//
+// +kubebuilder:object:generate=false
+type BackupWithIdentity interface {
+	Backup
+	// Identity returns spec.identityRef and spec.recipients.
+	Identity() (secret LocalRef, recipients []string)
+}
+
+// Identity implements BackupWithIdentity.
+func (b *EtcdBackup) Identity() (secret LocalRef, recipients []string) {
+	return b.Spec.IdentityRef, b.Spec.Recipients
 }
 
 // BackupSpec implements Backup.

@@ -1,7 +1,7 @@
 // Package v1alpha1 contains Quorate's API: etcd clusters that run as a StatefulSet
 // (Etcd, EtcdBackup, EtcdOperation), and the etcd of Talos Linux control planes
-// (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation). An AdmissionRule adds a
-// rule of your own to those kinds.
+// (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation). An ExternalEtcdBackup backs up
+// any other etcd. An AdmissionRule adds a rule of your own to those kinds.
 //
 // The comments on kinds and fields are also shown by `kubectl explain`.
 // Validation that compares fields, or the old and new versions of an object, is
@@ -26,14 +26,15 @@ var GroupVersion = schema.GroupVersion{Group: Group, Version: "v1alpha1"}
 
 // Plural resource names, as they appear in paths, rules and RBAC.
 const (
-	ResourceEtcds            = "etcds"
-	ResourceEtcdBackups      = "etcdbackups"
-	ResourceEtcdOperations   = "etcdoperations"
-	ResourceTalosClusters    = "talosclusters"
-	ResourceTalosMachines    = "talosmachines"
-	ResourceTalosEtcdBackups = "talosetcdbackups"
-	ResourceTalosOperations  = "talosoperations"
-	ResourceAdmissionRules   = "admissionrules"
+	ResourceEtcds               = "etcds"
+	ResourceEtcdBackups         = "etcdbackups"
+	ResourceEtcdOperations      = "etcdoperations"
+	ResourceTalosClusters       = "talosclusters"
+	ResourceTalosMachines       = "talosmachines"
+	ResourceTalosEtcdBackups    = "talosetcdbackups"
+	ResourceTalosOperations     = "talosoperations"
+	ResourceExternalEtcdBackups = "externaletcdbackups"
+	ResourceAdmissionRules      = "admissionrules"
 )
 
 var schemeBuilder = runtime.NewSchemeBuilder(addKnownTypes)
@@ -50,6 +51,7 @@ func addKnownTypes(s *runtime.Scheme) error {
 		&TalosMachine{}, &TalosMachineList{},
 		&TalosEtcdBackup{}, &TalosEtcdBackupList{},
 		&TalosOperation{}, &TalosOperationList{},
+		&ExternalEtcdBackup{}, &ExternalEtcdBackupList{},
 		&AdmissionRule{}, &AdmissionRuleList{},
 	)
 	metav1.AddToGroupVersion(s, GroupVersion)

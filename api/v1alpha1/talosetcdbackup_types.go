@@ -172,8 +172,8 @@ type ObjectStore struct {
 	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`
 }
 
-// TalosEtcdBackupStatus is the observed state of an EtcdBackup or a
-// TalosEtcdBackup. Only the controller writes it.
+// TalosEtcdBackupStatus is the observed state of a backup of any kind.
+// Only the controller writes it.
 type TalosEtcdBackupStatus struct {
 	// observedGeneration is the metadata.generation that this status reflects.
 	// A value below 1 means that the controller has not seen the object yet.
@@ -224,7 +224,8 @@ type TalosEtcdBackupStatus struct {
 	// +optional
 	Safety *SafetyStatus `json:"safety,omitempty"`
 	// earlierEtcds lists the deleted Etcds of the same name whose data is still in
-	// the object store, newest first, at most 10.
+	// the object store, newest first, at most 10. For an ExternalEtcdBackup, it
+	// lists the cluster as it was before each restore or replacement.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
@@ -244,7 +245,7 @@ type EarlierEtcd struct {
 	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision"`
 	// restoreCommand shows the plan of a restore of that state into the current
-	// Etcd.
+	// Etcd. For an ExternalEtcdBackup, it saves that state as a file.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	RestoreCommand string `json:"restoreCommand,omitempty"`
@@ -339,7 +340,7 @@ type Snapshot struct {
 	// +optional
 	DataDisputed bool `json:"dataDisputed,omitempty"`
 	// ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
-	// same name.
+	// same name, or of an external cluster before it was restored or replaced.
 	// +optional
 	OfEarlierEtcd bool `json:"ofEarlierEtcd,omitempty"`
 	// authenticationEnabled is true if the snapshot's metadata says that etcd

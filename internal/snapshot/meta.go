@@ -38,8 +38,10 @@ type Meta struct {
 	Authorities    Fingerprints `json:"authorities"`
 	KeyFingerprint string       `json:"keyFingerprint"`
 	Quorate        string       `json:"quorate"` // the version that wrote it
-	// EtcdUID is the UID of the Etcd; empty for a TalosCluster.
+	// EtcdUID is the UID of the Etcd, or the ID of an external cluster's history; empty for a TalosCluster.
 	EtcdUID string `json:"etcdUID,omitempty"`
+	// External is set if an ExternalEtcdBackup took the snapshot.
+	External *External `json:"external,omitempty"`
 	// ClusterVersion is etcd's own. No older minor starts on the snapshot.
 	ClusterVersion string `json:"clusterVersion,omitempty"`
 	// Verified says when a restore of it was tried and what was in it; nil if never.
@@ -72,6 +74,16 @@ type Meta struct {
 	InParts bool `json:"-"`
 	// Signature is that of Sign; empty in what older versions wrote, which did not sign.
 	Signature string `json:"signature,omitempty"`
+}
+
+// External describes the history of a cluster that Quorate does not run. A history ends when
+// the cluster is restored, emptied or replaced.
+type External struct {
+	// Since is when Quorate first saw the history.
+	Since time.Time `json:"since"`
+	// RaftTerm and RaftOffset were read before the snapshot. The offset is the Raft index minus the revision.
+	RaftTerm   uint64 `json:"raftTerm"`
+	RaftOffset int64  `json:"raftOffset"`
 }
 
 // Derived describes a snapshot that was built for a restore's target.

@@ -97,7 +97,7 @@ func unprovedText(all []Unproved, kind string) string {
 		names = append(names, u.Name)
 	}
 	last, otherwise := all[len(all)-1], "put the earlier secrets bundle back if you have replaced it, or restore a snapshot that you trust by name with --allow-unsigned"
-	if kind == etcdKind {
+	if kind != talosKind {
 		otherwise = "add the age identity that they were taken with to the Secret, below the current identity"
 	}
 	return fmt.Sprintf("The store contains untrusted %s, which Quorate does not list, count or delete (%s: %s). "+

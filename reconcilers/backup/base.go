@@ -34,6 +34,8 @@ const (
 	keyChanged
 	replayTooLarge
 	replayTooLong
+	// historyUnsaved is for an external cluster that is not recorded. Only a snapshot stores its history.
+	historyUnsaved
 )
 
 // isUrgent reports whether a restore would succeed with wrong users or leases until the snapshot is taken.
@@ -53,6 +55,7 @@ func (n baseNeed) String() string {
 		keyChanged:            "the encryption key has changed",
 		replayTooLarge:        "the changes are large for the quota",
 		replayTooLong:         "many segments follow the last snapshot",
+		historyUnsaved:        "the cluster is new, or was replaced",
 	}[n]
 }
 

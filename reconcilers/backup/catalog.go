@@ -87,7 +87,7 @@ type owner struct {
 	// key tells what was signed; without one, all is believed. known is what is remembered.
 	key   *snapshot.Key
 	known snapshot.Known
-	// etcd is set if the cluster is an Etcd.
+	// etcd is set if the cluster is an Etcd or external.
 	etcd bool
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -59,7 +60,7 @@ type backupCycle struct {
 	recording *recording
 }
 
-// frame is a cycle.Frame of either kind of backup.
+// frame is a cycle.Frame of any kind of backup.
 type frame interface {
 	AgainWithin(time.Duration)
 	Condition(kind string) *metav1.Condition
@@ -71,7 +72,7 @@ type frame interface {
 	Result(error) (reconcile.Result, error)
 }
 
-// subject is the part of a cycle that depends on what is backed up: a TalosCluster or an Etcd.
+// subject is the part of a cycle that depends on what is backed up: an Etcd, a TalosCluster or an external cluster.
 type subject interface {
 	// observe reads the subject, and sets the cycle's store and keys.
 	observe(context.Context) error
@@ -93,14 +94,28 @@ type subject interface {
 	unsavedVersion() []string
 	// versionSources is sources for a snapshot of that data.
 	versionSources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error)
-	// reportVersions says in the status which snapshots have disputed data.
-	reportVersions()
+	// report sets the conditions that only this kind has.
+	report()
 	// pinned returns the names of the snapshots that stay, whatever the retention.
 	pinned(context.Context) (map[string]bool, error)
 	// watched describes the cluster to its recording. It returns false if the cluster does not exist.
 	watched() (watched, bool)
 	// isTargeted reports whether a restore may be reading the store for a time or a revision.
 	isTargeted(context.Context) (bool, error)
+}
+
+// withoutEtcd has the methods of a subject that only an Etcd's controller gives a meaning to. A Talos restore saves
+// its own safety snapshot, and its marker makes the subject unavailable until the cluster serves again.
+type withoutEtcd struct{}
+
+func (withoutEtcd) request() *v1alpha1.SnapshotRequest                               { return nil }
+func (withoutEtcd) safetyRequest(context.Context) (*v1alpha1.SnapshotRequest, error) { return nil, nil }
+func (withoutEtcd) isRestoring(context.Context) (bool, error)                        { return false, nil }
+func (withoutEtcd) isInTransition(context.Context) bool                              { return false }
+func (withoutEtcd) unsavedVersion() []string                                         { return nil }
+
+func (withoutEtcd) versionSources(context.Context, *snapshot.Meta) ([]stored.Source, error) {
+	return nil, errors.ErrUnsupported
 }
 
 func (r *Reconciler) newCycle(backup v1alpha1.Backup) *backupCycle {
@@ -114,19 +129,26 @@ func (r *Reconciler) newCycle(backup v1alpha1.Backup) *backupCycle {
 	case *v1alpha1.TalosEtcdBackup:
 		f := cycle.New(b, o)
 		c.frame, c.stored, c.subject = &f, f.Stored, &talosSubject{backupCycle: c, object: b}
+	case *v1alpha1.ExternalEtcdBackup:
+		f := cycle.New(b, o)
+		c.frame, c.stored, c.subject = &f, f.Stored, &externalSubject{backupCycle: c, object: b}
 	}
 	return c
 }
 
 // The kinds of backups, as logs and metrics name them.
 const (
-	etcdKind  = "etcdbackup"
-	talosKind = "talosetcdbackup"
+	etcdKind     = "etcdbackup"
+	talosKind    = "talosetcdbackup"
+	externalKind = "externaletcdbackup"
 )
 
 func kindOf(b v1alpha1.Backup) string {
-	if _, ok := b.(*v1alpha1.EtcdBackup); ok {
+	switch b.(type) {
+	case *v1alpha1.EtcdBackup:
 		return etcdKind
+	case *v1alpha1.ExternalEtcdBackup:
+		return externalKind
 	}
 	return talosKind
 }
@@ -192,14 +214,14 @@ func (c *backupCycle) readCatalog(ctx context.Context) error {
 	return nil
 }
 
-func (c *backupCycle) request() string {
+func (c *backupCycle) userRequest() string {
 	return conditions.Request(c.backup, v1alpha1.AnnotationBackupRequested)
 }
 
 // recallAnswer finds the snapshot for a request that the status does not know to be answered. That status was
 // never written, or a restore has reverted it: a requested snapshot contains its own open request.
 func (c *backupCycle) recallAnswer() {
-	status, asked := c.backup.BackupStatus(), c.request()
+	status, asked := c.backup.BackupStatus(), c.userRequest()
 	if asked != "" && slices.ContainsFunc(c.seen.Whole, func(e Entry) bool {
 		listed := slices.ContainsFunc(status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == e.Name })
 		return e.Request == asked && !listed && !e.Time.Before(c.backup.GetCreationTimestamp().Time)

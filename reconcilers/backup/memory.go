@@ -21,6 +21,9 @@ type remembered struct {
 	// isStoreUnread is set if the store could not be read since the spec changed.
 	isStoreUnread bool
 	transition    transition
+	// tracker follows an external cluster, and history is the ID that the last reconcile has seen.
+	tracker *tracker
+	history string
 }
 
 // memory guards what is remembered of one backup, because a recording reads it beside the reconcile.
@@ -64,6 +67,16 @@ func (m *memories) of(b v1alpha1.Backup) *memory {
 		return kept
 	}
 	return &memory{uid: b.GetUID()}
+}
+
+// tracker returns the tracker of an ExternalEtcdBackup, or nil.
+func (m *memories) tracker(name types.NamespacedName) *tracker {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if kept := m.byName[memoryKey{externalKind, name}]; kept != nil {
+		return kept.get().tracker
+	}
+	return nil
 }
 
 // ensure keeps a memory for a backup that has just been read, in place of that of an earlier backup of its name.

@@ -13,7 +13,7 @@ import (
 )
 
 // Metrics are the reconciler's. A nil one counts nothing.
-type Metrics struct{ etcd, talos *kindMetrics }
+type Metrics struct{ etcd, talos, external *kindMetrics }
 
 // kindMetrics are the metrics of one kind of backup.
 type kindMetrics struct {
@@ -33,6 +33,8 @@ type kindMetrics struct {
 	gaps      *prometheus.CounterVec
 
 	restoreNotReady, retentionFailed, expiring *prometheus.GaugeVec
+	// Only an ExternalEtcdBackup sets these.
+	certificateExpiring, replaced, endpointsOutdated *prometheus.GaugeVec
 }
 
 // vector is a gauge or a counter.
@@ -44,7 +46,7 @@ type vector interface {
 func (m *kindMetrics) all() []vector {
 	return []vector{
 		m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.unmerged, m.vanished,
-		m.lag, m.interval, m.gaps, m.restoreNotReady, m.retentionFailed, m.expiring,
+		m.lag, m.interval, m.gaps, m.restoreNotReady, m.retentionFailed, m.expiring, m.certificateExpiring, m.replaced, m.endpointsOutdated,
 	}
 }
 
@@ -58,12 +60,19 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Metrics{etcd, talos}, nil
+	external, err := newKindMetrics(registry, externalKind)
+	if err != nil {
+		return nil, err
+	}
+	return &Metrics{etcd, talos, external}, nil
 }
 
 func (m *Metrics) of(b v1alpha1.Backup) *kindMetrics {
-	if kindOf(b) == etcdKind {
+	switch kindOf(b) {
+	case etcdKind:
 		return m.etcd
+	case externalKind:
+		return m.external
 	}
 	return m.talos
 }
@@ -101,6 +110,10 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 		restoreNotReady: gauge("restore_not_ready", "1 if the store lacks something that a restore needs, or could not be checked, otherwise 0."),
 		retentionFailed: gauge("retention_failed", "1 if old snapshots cannot be deleted, or the bucket's lifecycle rule does not fit the spec, otherwise 0."),
 		expiring:        gauge("snapshots_expiring", "1 if the bucket's lifecycle rule will soon delete a snapshot that no newer one replaces, otherwise 0."),
+
+		certificateExpiring: gauge("certificate_expiring", "1 if the client certificate or the CA for an external cluster expires soon, otherwise 0."),
+		replaced:            gauge("cluster_replaced", "1 if an external cluster was restored, emptied or replaced in the last 24 hours, otherwise 0."),
+		endpointsOutdated:   gauge("endpoints_outdated", "1 if the endpoints of an external cluster name no member, or also another cluster, otherwise 0."),
 	}
 	for _, collector := range m.all() {
 		if err := registry.Register(collector); err != nil {
@@ -182,9 +195,14 @@ func (m *Metrics) observeConditions(b v1alpha1.Backup) {
 	set(k.restoreNotReady, restoreReady != nil && restoreReady.Status != metav1.ConditionTrue)
 	set(k.retentionFailed, meta.IsStatusConditionTrue(all, v1alpha1.ConditionRetentionFailed))
 	set(k.expiring, meta.IsStatusConditionTrue(all, v1alpha1.ConditionSnapshotsExpiring))
-	if kindOf(b) == talosKind {
+	switch kindOf(b) {
+	case talosKind:
 		set(k.markers, meta.IsStatusConditionTrue(all, v1alpha1.ConditionMarkerUnproved))
-	} else {
+	case externalKind:
+		set(k.certificateExpiring, meta.IsStatusConditionTrue(all, v1alpha1.ConditionCertificateExpiring))
+		set(k.replaced, meta.IsStatusConditionTrue(all, v1alpha1.ConditionClusterReplaced))
+		set(k.endpointsOutdated, meta.IsStatusConditionTrue(all, v1alpha1.ConditionEndpointsOutdated))
+	default:
 		set(k.unmerged, meta.IsStatusConditionTrue(all, v1alpha1.ConditionMergeFailed))
 	}
 }

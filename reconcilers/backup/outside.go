@@ -114,9 +114,9 @@ func KeysOf(ctx context.Context, live client.Reader, cluster *v1alpha1.TalosClus
 	})
 }
 
-// KeysOfBackup reads the keys of a backup: an EtcdBackup's identity, or the secrets bundle of a TalosCluster.
+// KeysOfBackup reads the keys of a backup: its identity, or the secrets bundle of a TalosCluster.
 func KeysOfBackup(ctx context.Context, live client.Reader, b v1alpha1.Backup) (Keys, error) {
-	if b, ok := b.(*v1alpha1.EtcdBackup); ok {
+	if b, ok := b.(v1alpha1.BackupWithIdentity); ok {
 		key, err := stored.KeyOf(ctx, live, b)
 		return Keys{Key: key}, err
 	}

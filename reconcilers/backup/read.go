@@ -85,7 +85,7 @@ func ReadProved(ctx context.Context, s store.Store, b v1alpha1.Backup, keys Keys
 }
 
 func ownerOf(b v1alpha1.Backup, keys Keys) owner {
-	return owner{b.GetNamespace(), b.BackupSpec().ClusterRef.Name, keys.ClusterID, keys.Key, stored.KnownOf(b), kindOf(b) == etcdKind}
+	return owner{b.GetNamespace(), b.BackupSpec().ClusterRef.Name, keys.ClusterID, keys.Key, stored.KnownOf(b), kindOf(b) != talosKind}
 }
 
 // read downloads only the metadata that is not cached.

@@ -1,4 +1,4 @@
-// Package backup follows EtcdBackups and TalosEtcdBackups: it takes snapshots of etcd on a
+// Package backup follows the three kinds of backups: it takes snapshots of etcd on a
 // schedule and on demand, encrypts them on their way into the object store, reads each
 // back and opens it, lists those that are whole, and removes the oldest.
 //
@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -50,8 +51,10 @@ type Reconciler struct {
 	Etcd      Etcd
 	Stores    Stores
 	Inspector stored.Inspector
-	// Etcds reaches what EtcdBackups need. If it is nil, only TalosEtcdBackups are followed.
+	// Etcds reaches what EtcdBackups need. If it is nil, they are left alone.
 	Etcds Etcds
+	// ExternalStores opens the store of an ExternalEtcdBackup. If it is nil, those are left alone.
+	ExternalStores func(context.Context, *v1alpha1.ExternalEtcdBackup) (store.Store, error)
 	// WithoutTalos leaves TalosEtcdBackups alone.
 	WithoutTalos bool
 	// Scratch is a folder with room for a snapshot in plain for each cluster, which is
@@ -196,6 +199,11 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 	if !r.WithoutTalos {
 		b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited).WatchesRawSource(r.recordings.source(talosKind))
 		if err := workers.Complete(b, r, "TalosEtcdBackups"); err != nil {
+			return err
+		}
+	}
+	if r.ExternalStores != nil {
+		if err := r.setupExternal(m, edited); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -58,8 +59,8 @@ func (c *recordingCycle) settings(w watched) string {
 	at := c.backup.BackupSpec().ObjectStore
 	at.CredentialsRef = v1alpha1.LocalRef{}
 	var recipients []string
-	if b, ok := c.backup.(*v1alpha1.EtcdBackup); ok {
-		recipients = b.Spec.Recipients
+	if b, ok := c.backup.(v1alpha1.BackupWithIdentity); ok {
+		_, recipients = b.Identity()
 	}
 	return fmt.Sprint(at, c.keys.Key.Fingerprints(), recipients, c.keys.ClusterID, intervalOf(c.backup), w.identity)
 }
@@ -121,7 +122,8 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 		return trouble{}
 	}
 	config := recorder.Config{
-		Sources: w.sources, Archive: c.archive(), Interval: intervalOf(c.backup), MaxResponse: w.maxResponse, MayWrite: w.mayWrite, Budget: budgets[kindOf(c.backup)],
+		Sources: w.sources, Archive: c.archive(), Interval: intervalOf(c.backup), MaxResponse: w.maxResponse,
+		MayWrite: w.mayWrite, OnReplaced: w.onReplaced, Budget: budgets[kindOf(c.backup)],
 	}
 	x := c.list(ctx, recorder.State{}, false)
 	if x == nil {
@@ -290,14 +292,15 @@ func (c *recordingCycle) warnOfDamage(text string) {
 	c.Warn(v1alpha1.EventChangesDamaged, text)
 }
 
-// holdRecording stops the watch if the reconcile ended before the step record. An outage of the store stops nothing.
+// holdRecording stops the watch if the reconcile ended before the step record. An outage of the store or of an
+// external cluster stops nothing.
 func (c *recordingCycle) holdRecording(ctx context.Context) error {
 	r := c.recording
 	if r == nil || c.recorded || c.trouble == nil {
 		return nil
 	}
 	_, exists := c.subject.watched()
-	isOutage := c.trouble.reason == v1alpha1.ReasonStoreUnreachable || c.trouble.reason == v1alpha1.ReasonStoreUnusable
+	isOutage := slices.Contains([]string{v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable, v1alpha1.ReasonClusterUnavailable}, c.trouble.reason)
 	if c.observed && exists && isOutage && r.current() != nil {
 		return nil
 	}

@@ -23,6 +23,13 @@ var budgets = map[string]*recorder.Budget{
 		LargeResponses: recorder.Limit{All: 2, PerNamespace: 1},
 		Pool:           snapshot.Etcds,
 	},
+	externalKind: {
+		Memory:         recorder.Limit{All: 64 << 20, PerNamespace: 64 << 20},
+		Disk:           recorder.Limit{All: 2 << 30, PerNamespace: 1 << 30},
+		Uploads:        recorder.Limit{All: 4, PerNamespace: 2},
+		LargeResponses: recorder.Limit{All: 1, PerNamespace: 1},
+		Pool:           snapshot.Etcds,
+	},
 	talosKind: {
 		Memory:         recorder.Limit{All: 64 << 20, PerNamespace: 32 << 20},
 		Disk:           recorder.Limit{All: 2 << 30, PerNamespace: 1 << 30},

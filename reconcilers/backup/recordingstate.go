@@ -213,7 +213,7 @@ func diagnoseWatch(err error) trouble {
 			" Check the object stores of this namespace's backups, and the manager's disk."}
 	case login.IsDenied(err):
 		return trouble{reason: v1alpha1.ReasonWatchFailed, text: "etcd denies the manager access, so authentication was enabled or changed outside Quorate. " +
-			"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. Undo that change, or let an Etcd's spec.etcd.auth manage authentication. " + retrying}
+			"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. Undo that change, update an ExternalEtcdBackup's credentials, or let an Etcd's spec.etcd.auth manage authentication. " + retrying}
 	}
 	return trouble{reason: v1alpha1.ReasonWatchFailed, text: "No member sends its changes: " + conditions.Cut(conditions.Sentence(err), maxLogged) +
 		" Check that the cluster has a quorum, and that the manager can reach etcd's client port. " + retrying}

@@ -54,9 +54,6 @@ func (c *etcdSubject) isInTransition(ctx context.Context) bool {
 	return err == nil && c.observeTransition(e)
 }
 
-// isInTransition is false, because a restore's marker stays until the cluster serves again.
-func (*talosSubject) isInTransition(context.Context) bool { return false }
-
 // awaitTransition ends the steps without a failure.
 func (c *backupCycle) awaitTransition() error {
 	c.AgainWithin(startRetry)

@@ -47,7 +47,7 @@ func (c *summary) status(ctx context.Context) error {
 	c.altered()
 	c.warnOfLowSpace()
 	c.reportRetention()
-	c.subject.reportVersions()
+	c.subject.report()
 	if c.seen != nil && c.seen.recordsErr == nil && len(c.seen.records) == 0 {
 		meta.RemoveStatusCondition(&s.Conditions, v1alpha1.ConditionMergeFailed)
 	}
@@ -90,7 +90,7 @@ func (c *summary) verdict() {
 		}
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	default:
-		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(c.earlierEtcds, c.seen.Whole[0].Revision))
+		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.earlierEtcds, c.seen.Whole[0].Revision))
 	}
 }
 
@@ -161,7 +161,7 @@ func (c *summary) warnOfLowSpace() {
 }
 
 // setWarning sets a condition that is present only while it has a text, and records an event when it appears.
-func (c *summary) setWarning(kind, reason, text string) {
+func (c *backupCycle) setWarning(kind, reason, text string) {
 	if text == "" {
 		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, kind)
 		return

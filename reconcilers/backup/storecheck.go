@@ -55,7 +55,7 @@ type storeChecker struct {
 
 func (c *storeChecker) check(ctx context.Context) error {
 	checker, isRemote := c.store.(store.Checker)
-	if !isRemote || !c.mayCheck() {
+	if !isRemote || !c.mayCheck() || kindOf(c.backup) == externalKind { // The command save only reads.
 		return nil
 	}
 	// The key keeps a reader of the status from testing guesses at the credentials.

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -37,7 +38,7 @@ func (c *taker) decide(context.Context) error {
 		d.followsDispute = !cluster.disputed && !cluster.isOverwritten
 	}
 	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
-	if request := c.request(); request != c.backup.BackupStatus().ObservedBackupRequest {
+	if request := c.userRequest(); request != c.backup.BackupStatus().ObservedBackupRequest {
 		d.request, d.retries = request, c.memory.get().retries
 	}
 	if r := c.recording; r != nil {
@@ -51,6 +52,9 @@ func (c *taker) decide(context.Context) error {
 			r.baseAt = later(d.baseAt, d.failures.until())
 			r.isBaseWithheld = d.withholdsBase()
 		})
+	}
+	if c.seen.lacksCurrent() && kindOf(c.backup) == externalKind && c.backup.BackupSpec().Continuous == nil {
+		d.base, d.baseAt = historyUnsaved, nextBase(historyUnsaved, c.seen.earlier(now), now)
 	}
 	c.due = nextSnapshot(d, now)
 	if d.etcd != nil && !d.etcd.InParts && now.Unix() <= d.etcd.Since.Unix() {
@@ -157,6 +161,9 @@ func (c *taker) taken(ctx context.Context, meta snapshot.Meta) error {
 func (c *taker) notTaken(err error) error {
 	if t, ok := c.judge(err); ok {
 		return c.stop(t)
+	}
+	if kindOf(c.backup) == externalKind && login.IsDenied(err) {
+		return c.stop(accessDenied)
 	}
 	return c.stop(trouble{v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: " + conditions.Sentence(err), false})
 }

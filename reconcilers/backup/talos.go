@@ -24,20 +24,14 @@ import (
 // talosSubject is the TalosCluster of a TalosEtcdBackup.
 type talosSubject struct {
 	*backupCycle
+	withoutEtcd
 	object   *v1alpha1.TalosEtcdBackup
 	cluster  *v1alpha1.TalosCluster
 	bundle   *talos.Bundle
 	machines []v1alpha1.TalosMachine
 }
 
-func (*talosSubject) request() *v1alpha1.SnapshotRequest { return nil }
-
-func (*talosSubject) safetyRequest(context.Context) (*v1alpha1.SnapshotRequest, error) {
-	return nil, nil // The restore's own job saves the parts.
-}
-
-// isRestoring is false, because a restore's marker makes the subject unavailable.
-func (*talosSubject) isRestoring(context.Context) (bool, error) { return false, nil }
+func (*talosSubject) report() {}
 
 func (c *talosSubject) announce() {
 	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, fmt.Sprintf("Taking a snapshot of TalosCluster %s.", c.cluster.Name))

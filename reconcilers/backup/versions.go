@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -74,8 +73,8 @@ func (c *etcdSubject) versionSources(ctx context.Context, meta *snapshot.Meta) (
 	return c.Etcds.Members(ctx, e)
 }
 
-// reportVersions sets VersionsSaved during a dispute, and until the loss of a version is acknowledged.
-func (c *etcdSubject) reportVersions() {
+// report sets VersionsSaved during a dispute, and until the loss of a version is acknowledged.
+func (c *etcdSubject) report() {
 	if c.seen == nil {
 		return
 	}
@@ -125,11 +124,3 @@ func describeDiff(b *v1alpha1.EtcdBackup, from, to snapshot.Meta) string {
 }
 
 // Quorate does not compare the data of a Talos control plane, so it has no versions.
-
-func (c *talosSubject) unsavedVersion() []string { return nil }
-
-func (c *talosSubject) versionSources(context.Context, *snapshot.Meta) ([]stored.Source, error) {
-	return nil, errors.ErrUnsupported
-}
-
-func (c *talosSubject) reportVersions() {}

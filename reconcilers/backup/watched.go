@@ -37,9 +37,10 @@ type watched struct {
 	// isOverwritten is set until a user acknowledges that a version of disputed data was lost.
 	isOverwritten bool
 	// mismatch is an Etcd's status.repair.lastMismatch.
-	mismatch time.Time
-	sources  func(context.Context) ([]recorder.Source, error)
-	mayWrite func(context.Context, store.Store) error
+	mismatch   time.Time
+	sources    func(context.Context) ([]recorder.Source, error)
+	mayWrite   func(context.Context, store.Store) error
+	onReplaced func(error)
 }
 
 func (r *Reconciler) member(name string, o etcd.Options) recorder.Source {

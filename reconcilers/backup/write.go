@@ -61,8 +61,11 @@ func (c *backupCycle) skipReports(ctx context.Context) bool {
 }
 
 func emptyLike(b v1alpha1.Backup) v1alpha1.Backup {
-	if kindOf(b) == etcdKind {
+	switch kindOf(b) {
+	case etcdKind:
 		return &v1alpha1.EtcdBackup{}
+	case externalKind:
+		return &v1alpha1.ExternalEtcdBackup{}
 	}
 	return &v1alpha1.TalosEtcdBackup{}
 }

@@ -1,4 +1,4 @@
-// Package login authenticates gRPC connections to etcd as the user root.
+// Package login authenticates gRPC connections to etcd, by default as the user root.
 //
 // The members of an Etcd with spec.etcd.auth verify tokens with a key that Quorate has created, so Quorate
 // signs its own tokens. A login with the password would need a quorum, would cost etcd a bcrypt hash for
@@ -7,18 +7,22 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 )
 
 // User is the name of etcd's administrator, and of its role.
@@ -109,6 +113,15 @@ func isAny(err error, targets ...error) bool {
 type Credentials struct {
 	Password string
 	TokenKey []byte
+
+	// user and lastToken are set by ForUser.
+	user      string
+	lastToken *atomic.Pointer[string]
+}
+
+// ForUser returns credentials for a cluster that Quorate does not run. Its connections share a token, which spares etcd a bcrypt hash for each.
+func ForUser(user, password string) *Credentials {
+	return &Credentials{Password: password, user: user, lastToken: &atomic.Pointer[string]{}}
 }
 
 // oneMember keeps a connection at one member, because another one may not accept its token.
@@ -121,6 +134,9 @@ func (c *Credentials) DialOptions() []grpc.DialOption {
 		return nil
 	}
 	s := &session{Credentials: *c, revision: 1}
+	if c.lastToken != nil {
+		s.issued = c.lastToken.Load()
+	}
 	return []grpc.DialOption{
 		grpc.WithChainUnaryInterceptor(s.call), grpc.WithChainStreamInterceptor(s.stream),
 		grpc.WithDisableServiceConfig(), grpc.WithDefaultServiceConfig(oneMember),
@@ -155,6 +171,10 @@ func (s *session) withToken(ctx context.Context) context.Context {
 
 // stream uses the token that the connection's earlier calls have settled on.
 func (s *session) stream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	// In etcd 3.5, the status call before a snapshot may not have checked the token.
+	if s.user != "" && method == etcdserverpb.Maintenance_Snapshot_FullMethodName {
+		_ = s.logIn(ctx, cc) // Authentication may be disabled, or a client certificate may be enough.
+	}
 	return open(s.withToken(ctx), desc, cc, method, opts...)
 }
 
@@ -164,11 +184,16 @@ func (s *session) call(ctx context.Context, method string, request, reply any, c
 		return invoke(ctx, method, request, reply, cc, opts...)
 	}
 	err := invoke(s.withToken(ctx), method, request, reply, cc, opts...)
-	if !isAny(err, rpctypes.ErrAuthOldRevision, rpctypes.ErrInvalidAuthToken, rpctypes.ErrUserEmpty) {
+	if err != nil && s.lastToken != nil && !errors.Is(ctx.Err(), context.Canceled) && status.Code(err) != codes.Unavailable {
+		s.lastToken.Store(nil) // A restored etcd waits for the Raft index in an old token instead of rejecting it.
+	}
+	// Without a token, etcd takes the name in a client certificate for the user.
+	mayBeOtherUser := s.user != "" && IsDenied(err)
+	if !mayBeOtherUser && !isAny(err, rpctypes.ErrAuthOldRevision, rpctypes.ErrInvalidAuthToken, rpctypes.ErrUserEmpty) {
 		return err
 	}
 	s.mutex.Lock()
-	signed := s.issued == nil
+	signed := s.issued == nil && s.user == ""
 	s.mutex.Unlock()
 	var failed error
 	if signed && isAny(err, rpctypes.ErrAuthOldRevision) {
@@ -184,17 +209,20 @@ func (s *session) call(ctx context.Context, method string, request, reply any, c
 }
 
 func (s *session) readRevision(ctx context.Context, cc *grpc.ClientConn) error {
-	status, err := etcdserverpb.NewAuthClient(cc).AuthStatus(ctx, &etcdserverpb.AuthStatusRequest{})
+	response, err := etcdserverpb.NewAuthClient(cc).AuthStatus(ctx, &etcdserverpb.AuthStatusRequest{})
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	s.revision = max(s.revision, status.GetAuthRevision())
+	s.revision = max(s.revision, response.GetAuthRevision())
 	return err
 }
 
 func (s *session) logIn(ctx context.Context, cc *grpc.ClientConn) error {
-	response, err := etcdserverpb.NewAuthClient(cc).Authenticate(ctx, &etcdserverpb.AuthenticateRequest{Name: User, Password: s.Password})
+	response, err := etcdserverpb.NewAuthClient(cc).Authenticate(ctx, &etcdserverpb.AuthenticateRequest{Name: cmp.Or(s.user, User), Password: s.Password})
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.issued = new(response.GetToken())
+	if err == nil && s.lastToken != nil {
+		s.lastToken.Store(s.issued)
+	}
 	return err
 }

@@ -75,8 +75,8 @@ func (x *Index) checkSuccessor(p Point) error {
 		if earlier == nil || !earlier.Time.Before(p.Base.Time) {
 			continue
 		}
-		// An Etcd that has adopted its predecessor's volumes has the same cluster ID.
-		isRecreated := earlier.EtcdUID != p.Base.EtcdUID && earlier.EtcdClusterID != p.Base.EtcdClusterID
+		// An Etcd that has adopted its predecessor's volumes has the same cluster ID. An external cluster's ID shows nothing.
+		isRecreated := earlier.EtcdUID != p.Base.EtcdUID && (earlier.EtcdClusterID != p.Base.EtcdClusterID || earlier.External != nil)
 		// Talos has no UID, and keeps its cluster ID if it is bootstrapped again.
 		isSetBack := WritesUpTo(earlier.revision) > p.Revision && (p.Base.EtcdUID == "" || earlier.EtcdUID != p.Base.EtcdUID)
 		if isSetBack || isRecreated && LacksEarlierData(l.last, p.Revision) {

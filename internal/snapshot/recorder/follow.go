@@ -43,6 +43,9 @@ func (r *Recorder) follow(ctx context.Context) {
 	for wait := firstPause; ctx.Err() == nil; wait = min(2*wait, lastPause) {
 		began := time.Now()
 		err := w.attempt(ctx, r)
+		if r.config.OnReplaced != nil && (errors.Is(err, errSetBack) || errors.Is(err, errDiverged)) {
+			r.config.OnReplaced(err)
+		}
 		r.locked(func() {
 			if r.state.WatchError = err; isGap(err) || errors.Is(err, errHeld) {
 				r.state.WatchError = nil

@@ -17,7 +17,7 @@ import (
 
 // KnownOf is what the status of a backup remembers of its store.
 func KnownOf(b v1alpha1.Backup) snapshot.Known {
-	_, alwaysSigned := b.(*v1alpha1.EtcdBackup)
+	_, alwaysSigned := b.(v1alpha1.BackupWithIdentity)
 	k := snapshot.Known{Signed: alwaysSigned || b.BackupStatus().SignedSince != nil, Unsigned: map[string]snapshot.Remembered{}}
 	for _, s := range b.BackupStatus().Snapshots {
 		if !s.Signed && !alwaysSigned {
@@ -27,10 +27,11 @@ func KnownOf(b v1alpha1.Backup) snapshot.Known {
 	return k
 }
 
-// KeyOf reads the identity of an EtcdBackup from its Secret. It fails with snapshot.ErrIdentity,
+// KeyOf reads the identity of a backup from its Secret. It fails with snapshot.ErrIdentity,
 // or with an error of the API server.
-func KeyOf(ctx context.Context, live client.Reader, b *v1alpha1.EtcdBackup) (*snapshot.Key, error) {
-	name, secret := client.ObjectKey{Namespace: b.Namespace, Name: b.Spec.IdentityRef.Name}, &corev1.Secret{}
+func KeyOf(ctx context.Context, live client.Reader, b v1alpha1.BackupWithIdentity) (*snapshot.Key, error) {
+	identity, recipients := b.Identity()
+	name, secret := client.ObjectKey{Namespace: b.GetNamespace(), Name: identity.Name}, &corev1.Secret{}
 	if err := live.Get(ctx, name, secret); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("get Secret %s: %w", name, err)
 	}
@@ -38,7 +39,7 @@ func KeyOf(ctx context.Context, live client.Reader, b *v1alpha1.EtcdBackup) (*sn
 	if !ok {
 		return nil, fmt.Errorf("%w: Secret %s is missing or has no key %s; store the output of age-keygen under that key", snapshot.ErrIdentity, name, v1alpha1.KeyIdentity)
 	}
-	key, err := snapshot.ParseKey(file, b.Spec.Recipients...)
+	key, err := snapshot.ParseKey(file, recipients...)
 	if err != nil {
 		return nil, fmt.Errorf("read Secret %s: %w", name, err)
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
 	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/cluster"
@@ -46,7 +47,7 @@ type controllers struct {
 	metrics *etcd.Metrics
 	// clusterMetrics are of TalosClusters.
 	clusterMetrics *cluster.Metrics
-	// backupMetrics are of both kinds of backups; backups follows them in this term.
+	// backupMetrics are of all kinds of backups; backups follows them in this term.
 	backupMetrics *backup.Metrics
 	backups       *backup.Reconciler
 	// members follows Etcds in this term.
@@ -134,6 +135,9 @@ func (c *controllers) once(ctx context.Context) error {
 	if t.recovery, err = c.readsRecoveryKinds(ctx, t.live); err != nil {
 		return err
 	}
+	if t.external, err = c.readsKinds(ctx, t.live, "backups of external clusters are disabled because ExternalEtcdBackups", &v1alpha1.ExternalEtcdBackupList{}); err != nil {
+		return err
+	}
 	setups := []func(term) error{c.snapshots}
 	if !c.options.DisableEtcd {
 		setups = slices.Insert(setups, 0, c.etcds)
@@ -171,9 +175,13 @@ func controllerConfig(base *rest.Config) (_ *rest.Config, watches *http.Client, 
 	return config, watches, err
 }
 
-// readsRecoveryKinds reports whether the newer kinds are installed. A live restore may have put the
-// API back to a release without them, and the controllers that end it must start all the same.
 func (c *controllers) readsRecoveryKinds(ctx context.Context, live client.Reader) (bool, error) {
+	return c.readsKinds(ctx, live, "Etcd backups and restores are disabled because EtcdBackups or EtcdOperations", &v1alpha1.EtcdBackupList{}, &v1alpha1.EtcdOperationList{})
+}
+
+// readsKinds reports whether newer kinds are installed. A live restore may have put the
+// API back to a release without them, and the controllers that end it must start all the same.
+func (c *controllers) readsKinds(ctx context.Context, live client.Reader, disabled string, lists ...client.ObjectList) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	probe := func(list client.ObjectList) error {
@@ -187,9 +195,12 @@ func (c *controllers) readsRecoveryKinds(ctx context.Context, live client.Reader
 	if err := probe(&v1alpha1.EtcdList{}); err != nil {
 		return false, fmt.Errorf("list the Etcds: %w", err)
 	}
-	err := cmp.Or(probe(&v1alpha1.EtcdBackupList{}), probe(&v1alpha1.EtcdOperationList{}))
+	var err error
+	for _, list := range lists {
+		err = cmp.Or(err, probe(list))
+	}
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-		c.options.Log.Error(err, "Etcd backups and restores are disabled because EtcdBackups or EtcdOperations cannot be listed: apply the manifests of this version and restart the manager")
+		c.options.Log.Error(err, disabled+" cannot be listed: apply the manifests of this version and restart the manager")
 		return false, nil
 	}
 	return err == nil, err
@@ -219,6 +230,8 @@ type term struct {
 	agentImage string
 	// recovery is set if EtcdBackups and EtcdOperations can be read.
 	recovery bool
+	// external is set if ExternalEtcdBackups can be read.
+	external bool
 }
 
 func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
@@ -251,7 +264,7 @@ func (c *controllers) etcds(m term) error {
 	return c.members.Setup(m.Manager)
 }
 
-// snapshots sets up what follows both kinds of backups. What it reads back of a snapshot
+// snapshots sets up what follows all kinds of backups. What it reads back of a snapshot
 // lies in the system's folder for temporary files, and is opened by this program in
 // another role.
 func (c *controllers) snapshots(m term) error {
@@ -262,6 +275,11 @@ func (c *controllers) snapshots(m term) error {
 	}
 	if m.recovery && !c.options.DisableEtcd {
 		c.backups.Etcds = c.members
+	}
+	if m.external {
+		c.backups.ExternalStores = func(ctx context.Context, b *v1alpha1.ExternalEtcdBackup) (store.Store, error) {
+			return c.restores.lends.FromBackup(ctx, m.live, b)
+		}
 	}
 	return c.backups.Setup(m.Manager)
 }

@@ -1,0 +1,56 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+// Progress is how far a cluster has come, according to a member that has a quorum.
+type Progress struct {
+	ProbeResult
+	Version string
+	// IsCorrupt is set while the cluster has the CORRUPT alarm.
+	IsCorrupt bool
+	Term      uint64
+	// MinOffset and MaxOffset bound the Raft index minus the revision, which etcd does not report atomically. Each
+	// revision takes a log entry, so the offset never falls, unless a restore or a new cluster begins a new log.
+	MinOffset, MaxOffset int64
+}
+
+// ReadProgress asks the member at the one endpoint of o. It fails without a quorum.
+func ReadProgress(ctx context.Context, o Options) (Progress, error) {
+	c, err := New(ctx, o)
+	if err != nil {
+		return Progress{}, err
+	}
+	defer func() { _ = c.Close() }() // Nothing is written through it.
+	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
+	defer cancel()
+	list, err := c.listMembers(ctx)
+	if err != nil {
+		return Progress{}, fmt.Errorf("list the members: %w", c.explain(err))
+	}
+	first, firstErr := c.memberStatus(ctx)
+	second, secondErr := c.memberStatus(ctx)
+	if err := cmp.Or(firstErr, secondErr); err != nil {
+		return Progress{}, err
+	}
+	// Only the member that has listed is known to be up to date.
+	if id := list.GetHeader().GetMemberId(); id == 0 || first.GetHeader().GetMemberId() != id || second.GetHeader().GetMemberId() != id {
+		return Progress{}, ErrTwoMembers
+	}
+	if len(list.Members) > maxMembers {
+		return Progress{}, ErrTooManyMembers
+	}
+	return Progress{
+		ProbeResult: resultOf(second, list.Members), Version: second.Version, Term: second.RaftTerm,
+		IsCorrupt: slices.ContainsFunc(second.Errors, func(alarm string) bool { return strings.Contains(alarm, etcdserverpb.AlarmType_CORRUPT.String()) }),
+		MinOffset: int64(first.RaftAppliedIndex) - second.Header.Revision,
+		MaxOffset: int64(max(second.RaftIndex, second.RaftAppliedIndex)) - first.Header.Revision,
+	}, nil
+}

@@ -1,0 +1,198 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/uuid"
+	"k8s.io/utils/clock"
+
+	"github.com/quorate/quorate/internal/base/parallel"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+const (
+	// trackEvery is shorter than the replacement of three members, because etcd demands five healthy seconds before each change.
+	trackEvery = 10 * time.Second
+	// progressTimeout is short, because a survey waits for every member.
+	progressTimeout = 5 * time.Second
+)
+
+var errTwoClusters = errors.New("the endpoints belong to different clusters")
+
+// tracker follows the members and the history of an external cluster. Reconciles and the recording share it.
+type tracker struct {
+	read  func(context.Context, etcd.Options) (etcd.Progress, error)
+	clock clock.PassiveClock
+
+	// surveying serializes the surveys and the changes of their settings.
+	surveying sync.Mutex
+	mu        sync.Mutex
+	state     tracked
+}
+
+// tracked is what is known of an external cluster. Its slices are replaced and never changed.
+type tracked struct {
+	endpoints   []string
+	credentials credentials
+	history     history
+	memberURLs  []string
+	// usable are the URLs to read from, with the leader's last.
+	usable []string
+
+	// The fields below are from the last survey.
+
+	// failure is set if no member of the history has responded.
+	failure error
+	// strangers are the endpoints at which another cluster has responded.
+	strangers []string
+	// hasLeftEndpoints is set if no endpoint belongs to a member any more.
+	hasLeftEndpoints bool
+	// isComplete is set if every member has responded.
+	isComplete bool
+	isCorrupt  bool
+}
+
+// outline changes whenever a reconcile has something to do.
+func (s tracked) outline() string {
+	return fmt.Sprint(s.history.id, s.memberURLs, s.failure == nil, s.strangers, s.hasLeftEndpoints, s.isCorrupt)
+}
+
+func (s tracked) options(url string) etcd.Options {
+	return etcd.Options{Endpoints: []string{url}, TLS: s.credentials.tls, Login: s.credentials.login}
+}
+
+// after returns the state after a survey. known is the history as it was before the first request.
+func (s tracked) after(all []response, known history, newID string, now time.Time) tracked {
+	belongs := known.check
+	if first, found := known.successor(all); found {
+		s.history = newHistory(newID, first, now)
+		// The responses are concurrent, so they cannot be compared with each other's positions.
+		belongs = func(p etcd.Progress) error {
+			if p.ClusterID != first.ClusterID {
+				return errTwoClusters
+			}
+			return nil
+		}
+		all = slices.DeleteFunc(slices.Clone(all), func(r response) bool { return !r.isInSpec })
+	} else if known.id == "" {
+		belongs = func(etcd.Progress) error { return errTwoClusters }
+	}
+
+	var members []response
+	var failures []error
+	s.strangers = nil
+	for _, r := range all {
+		if r.err == nil {
+			if r.err = belongs(r.Progress); r.err != nil && r.isInSpec {
+				s.strangers = append(s.strangers, r.url)
+			}
+		}
+		if r.err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", r.url, r.err))
+			continue
+		}
+		members = append(members, r)
+		s.history.advance(r.Progress)
+	}
+	if len(members) == 0 { // The recording keeps trying the previous members.
+		s.failure, s.isComplete = errors.Join(failures...), false
+		return s
+	}
+	return s.withMembers(members, all)
+}
+
+func (s tracked) withMembers(members, asked []response) tracked {
+	s.failure, s.isCorrupt = nil, members[0].IsCorrupt
+	s.memberURLs = voterURLs(members[0].Members, s.endpoints[0])
+	s.hasLeftEndpoints = !members[0].isInSpec && !slices.ContainsFunc(s.endpoints, func(url string) bool { return slices.Contains(s.memberURLs, url) })
+
+	var followers, leader []string
+	responded := map[uint64]bool{}
+	for _, m := range members {
+		responded[m.MemberID] = true
+		if m.MemberID == m.Leader {
+			leader = append(leader, m.url)
+		} else {
+			followers = append(followers, m.url)
+		}
+	}
+	unasked := slices.DeleteFunc(slices.Clone(s.memberURLs), func(url string) bool {
+		return slices.ContainsFunc(asked, func(r response) bool { return r.url == url })
+	})
+	s.usable = slices.Concat(followers, leader, unasked)
+	s.isComplete = len(responded) == len(members[0].Members) && len(unasked)+len(s.strangers) == 0
+	return s
+}
+
+func (t *tracker) get() tracked {
+	return t.update(func(*tracked) {})
+}
+
+// update applies a change, and returns the result.
+func (t *tracker) update(change func(*tracked)) tracked {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	change(&t.state)
+	return t.state
+}
+
+// survey applies new settings, and then asks every endpoint and every known member.
+func (t *tracker) survey(ctx context.Context, configure func(*tracked)) tracked {
+	t.surveying.Lock()
+	defer t.surveying.Unlock()
+	before := t.update(configure)
+	var all []response
+	for i, url := range slices.Concat(before.endpoints, before.memberURLs) {
+		if !slices.ContainsFunc(all, func(r response) bool { return r.url == url }) {
+			all = append(all, response{url: url, isInSpec: i < len(before.endpoints)})
+		}
+	}
+	parallel.For(len(all), func(i int) { all[i].Progress, all[i].err = t.ask(ctx, before, all[i].url) })
+	return t.update(func(s *tracked) { *s = s.after(all, before.history, string(uuid.NewUUID()), t.clock.Now()) })
+}
+
+// refresh asks only one member if nothing has changed. It reports whether a reconcile is needed.
+func (t *tracker) refresh(ctx context.Context) bool {
+	before := t.get()
+	if before.isComplete {
+		p, err := t.verify(ctx, before.history.id, before.usable[0])
+		if err == nil && p.IsCorrupt == before.isCorrupt && slices.Equal(voterURLs(p.Members, before.endpoints[0]), before.memberURLs) {
+			return false
+		}
+	}
+	return t.survey(ctx, func(*tracked) {}).outline() != before.outline()
+}
+
+// verify fails unless the member at a URL continues a history. It precedes every snapshot and every watch.
+func (t *tracker) verify(ctx context.Context, historyID, url string) (etcd.Progress, error) {
+	before := t.get()
+	p, err := t.ask(ctx, before, url)
+	if err != nil {
+		return p, err
+	}
+	t.update(func(s *tracked) {
+		if s.history.id != historyID {
+			err = errReplaced
+		} else if err = before.history.check(p); err == nil {
+			s.history.advance(p)
+		}
+	})
+	return p, err
+}
+
+func (t *tracker) ask(ctx context.Context, s tracked, url string) (etcd.Progress, error) {
+	o := s.options(url)
+	o.CallTimeout = progressTimeout
+	p, err := t.read(ctx, o)
+	// An older etcd ignores the request for a linearizable member list.
+	if minor, _, _ := strings.Cut(strings.TrimPrefix(p.Version, "3."), "."); err == nil && len(minor) == 1 && minor < "5" {
+		return p, fmt.Errorf("etcd 3.%s is not supported; upgrade it to 3.5 or later", minor)
+	}
+	return p, err
+}
