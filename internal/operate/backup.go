@@ -20,7 +20,7 @@ type Snapshot struct {
 	v1alpha1.Snapshot
 }
 
-// Backups converts the items of an EtcdBackupList or a TalosEtcdBackupList to their common interface.
+// Backups converts the items of a list of backups to their common interface.
 func Backups[T any, P interface {
 	*T
 	v1alpha1.Backup

@@ -52,7 +52,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 			corev1.SchemeGroupVersion.WithKind("Secret"), coordinationv1.SchemeGroupVersion.WithKind("Lease"),
 			v1alpha1.GroupVersion.WithKind("TalosCluster"), v1alpha1.GroupVersion.WithKind("TalosMachine"),
 			v1alpha1.GroupVersion.WithKind("TalosEtcdBackup"), v1alpha1.GroupVersion.WithKind("TalosOperation"), v1alpha1.GroupVersion.WithKind("Etcd"),
-			v1alpha1.GroupVersion.WithKind("EtcdBackup"), v1alpha1.GroupVersion.WithKind("EtcdOperation"),
+			v1alpha1.GroupVersion.WithKind("EtcdBackup"), v1alpha1.GroupVersion.WithKind("EtcdOperation"), v1alpha1.GroupVersion.WithKind("ExternalEtcdBackup"),
 		},
 	} {
 		for _, kind := range kinds {
@@ -67,7 +67,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 }
 
 // IsKindUnavailable reports whether a kind is not installed or the user may not read it. An older installation
-// or role does not include EtcdBackups and EtcdOperations.
+// or role does not include EtcdBackups, EtcdOperations and ExternalEtcdBackups.
 func IsKindUnavailable(err error) bool {
 	return apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || meta.IsNoMatchError(err)
 }

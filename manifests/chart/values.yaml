@@ -28,7 +28,8 @@ replicas: 2
 # them instead of cluster-wide access to Secrets and pods. The namespaces must exist.
 watchNamespaces: []
 
-# Set one of these to false to remove its controllers and their permissions.
+# Set one of these to false to remove its controllers and their permissions. ExternalEtcdBackups
+# work with either.
 controllers:
   etcd: true
   talos: true

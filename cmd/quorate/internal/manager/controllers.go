@@ -276,7 +276,7 @@ func (c *controllers) snapshots(m term) error {
 	if m.recovery && !c.options.DisableEtcd {
 		c.backups.Etcds = c.members
 	}
-	if m.external {
+	if m.external && !c.options.disablesExternal() {
 		c.backups.ExternalStores = func(ctx context.Context, b *v1alpha1.ExternalEtcdBackup) (store.Store, error) {
 			return c.restores.lends.FromBackup(ctx, m.live, b)
 		}

@@ -26,6 +26,10 @@ func cacheOptions(o Options) cache.Options {
 	return options
 }
 
+// disablesExternal reports whether ExternalEtcdBackups are ignored. Only the roles of the Etcd and
+// Talos controllers let the manager read Secrets.
+func (o Options) disablesExternal() bool { return o.DisableEtcd && o.DisableTalos }
+
 // scopedReader lists only the objects that this manager is responsible for, and may read. The Etcd and
 // Talos controllers list each other's kinds in all namespaces, because a restore affects them all.
 type scopedReader struct {
@@ -41,6 +45,8 @@ func (r scopedReader) List(ctx context.Context, list client.ObjectList, options 
 		disabled = r.options.DisableEtcd
 	case *v1alpha1.TalosEtcdBackupList:
 		disabled = r.options.DisableTalos
+	case *v1alpha1.ExternalEtcdBackupList:
+		disabled = r.options.disablesExternal()
 	default:
 		return r.Reader.List(ctx, list, options...)
 	}

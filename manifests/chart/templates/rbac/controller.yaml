@@ -21,6 +21,15 @@
   resources: [talosoperations]
   verbs: [create]
 {{- end }}
+{{- if or (include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap)) (include "quorate.isOn" (dig "controllers" "talos" true .Values.AsMap)) }}
+# Back up clusters that Quorate does not run.
+- apiGroups: [quorate.dev]
+  resources: [externaletcdbackups]
+  verbs: [get, list, watch, update, patch]
+- apiGroups: [quorate.dev]
+  resources: [externaletcdbackups/status]
+  verbs: [get, update, patch]
+{{- end }}
 {{- end }}
 {{- define "quorate.controller.cluster" }}
 # Watch the AdmissionRules, report on them, and match their namespace selectors.
@@ -77,6 +86,7 @@
   - etcds.quorate.dev
   - etcdbackups.quorate.dev
   - etcdoperations.quorate.dev
+  - externaletcdbackups.quorate.dev
   - talosclusters.quorate.dev
   - talosmachines.quorate.dev
   - talosetcdbackups.quorate.dev
