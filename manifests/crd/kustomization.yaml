@@ -8,6 +8,7 @@ resources:
 - quorate.dev_etcdbackups.yaml
 - quorate.dev_etcdoperations.yaml
 - quorate.dev_etcds.yaml
+- quorate.dev_externaletcdbackups.yaml
 - quorate.dev_talosclusters.yaml
 - quorate.dev_talosetcdbackups.yaml
 - quorate.dev_talosmachines.yaml

@@ -111,6 +111,7 @@ spec:
                       - talosmachines
                       - talosetcdbackups
                       - talosoperations
+                      - externaletcdbackups
                       type: string
                     selector:
                       description: selector is a CEL expression that returns a label
@@ -218,6 +219,7 @@ spec:
                 - talosmachines
                 - talosetcdbackups
                 - talosoperations
+                - externaletcdbackups
                 type: string
             required:
             - expression

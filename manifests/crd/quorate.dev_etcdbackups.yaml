@@ -480,7 +480,8 @@ spec:
               earlierEtcds:
                 description: |-
                   earlierEtcds lists the deleted Etcds of the same name whose data is still in
-                  the object store, newest first, at most 10.
+                  the object store, newest first, at most 10. For an ExternalEtcdBackup, it
+                  lists the cluster as it was before each restore or replacement.
                 items:
                   description: EarlierEtcd describes the last state of a deleted Etcd
                     in the object store.
@@ -488,7 +489,7 @@ spec:
                     restoreCommand:
                       description: |-
                         restoreCommand shows the plan of a restore of that state into the current
-                        Etcd.
+                        Etcd. For an ExternalEtcdBackup, it saves that state as a file.
                       maxLength: 1024
                       type: string
                     revision:
@@ -592,7 +593,7 @@ spec:
                     ofEarlierEtcd:
                       description: |-
                         ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
-                        same name.
+                        same name, or of an external cluster before it was restored or replaced.
                       type: boolean
                     oldestRevision:
                       description: |-
@@ -749,7 +750,7 @@ spec:
                     ofEarlierEtcd:
                       description: |-
                         ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
-                        same name.
+                        same name, or of an external cluster before it was restored or replaced.
                       type: boolean
                     oldestRevision:
                       description: |-

@@ -443,7 +443,8 @@ spec:
               earlierEtcds:
                 description: |-
                   earlierEtcds lists the deleted Etcds of the same name whose data is still in
-                  the object store, newest first, at most 10.
+                  the object store, newest first, at most 10. For an ExternalEtcdBackup, it
+                  lists the cluster as it was before each restore or replacement.
                 items:
                   description: EarlierEtcd describes the last state of a deleted Etcd
                     in the object store.
@@ -451,7 +452,7 @@ spec:
                     restoreCommand:
                       description: |-
                         restoreCommand shows the plan of a restore of that state into the current
-                        Etcd.
+                        Etcd. For an ExternalEtcdBackup, it saves that state as a file.
                       maxLength: 1024
                       type: string
                     revision:
@@ -555,7 +556,7 @@ spec:
                     ofEarlierEtcd:
                       description: |-
                         ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
-                        same name.
+                        same name, or of an external cluster before it was restored or replaced.
                       type: boolean
                     oldestRevision:
                       description: |-
@@ -712,7 +713,7 @@ spec:
                     ofEarlierEtcd:
                       description: |-
                         ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
-                        same name.
+                        same name, or of an external cluster before it was restored or replaced.
                       type: boolean
                     oldestRevision:
                       description: |-

@@ -26,6 +26,13 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [talosoperations]
   verbs: [create]
+# Back up clusters that Quorate does not run.
+- apiGroups: [quorate.dev]
+  resources: [externaletcdbackups]
+  verbs: [get, list, watch, update, patch]
+- apiGroups: [quorate.dev]
+  resources: [externaletcdbackups/status]
+  verbs: [get, update, patch]
 # Watch the AdmissionRules, report on them, and match their namespace selectors.
 - apiGroups: [quorate.dev]
   resources: [admissionrules]
@@ -80,6 +87,7 @@ rules:
   - etcds.quorate.dev
   - etcdbackups.quorate.dev
   - etcdoperations.quorate.dev
+  - externaletcdbackups.quorate.dev
   - talosclusters.quorate.dev
   - talosmachines.quorate.dev
   - talosetcdbackups.quorate.dev

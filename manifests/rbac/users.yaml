@@ -11,7 +11,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
@@ -54,8 +54,9 @@ rules:
   verbs: [get, list, watch, create, update, patch, delete]
 ---
 # Not aggregated. Deleting a TalosMachine drains its Node, and a backup contains every
-# Secret of the cluster. Namespace editors should have neither permission, so an
-# administrator grants this role explicitly, preferably with a RoleBinding.
+# Secret of the cluster. An ExternalEtcdBackup has the manager read any etcd that it can reach,
+# including one that a NetworkPolicy opens only to the manager. Namespace editors should have none
+# of these permissions, so an administrator grants this role explicitly, preferably with a RoleBinding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -64,7 +65,7 @@ metadata:
     app.kubernetes.io/name: quorate
 rules:
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch, create, update, patch, delete]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]

@@ -26,7 +26,7 @@ rules:
   verbs: [get]
 # Read the current state during admission.
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list]
 # Watch the AdmissionRules, report on them, and match their namespace selectors.
 - apiGroups: [quorate.dev]

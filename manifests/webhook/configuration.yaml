@@ -51,7 +51,7 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [CREATE, UPDATE]
-    resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosetcdbackups, talosoperations]
+    resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosetcdbackups, talosoperations]
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]
     scope: Namespaced
@@ -61,7 +61,7 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [UPDATE]
-    resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+    resources: [etcds/status, etcdbackups/status, etcdoperations/status, externaletcdbackups/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]
     scope: Cluster
