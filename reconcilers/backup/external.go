@@ -78,6 +78,9 @@ func (c *externalSubject) findTracker(ctx context.Context) error {
 	status := c.object.Status
 	known := tracked{history: historyOf(c.seen.newest(c.Clock.Now())), endpoints: urlsOf(status.ObservedEndpoints), memberURLs: slices.Clone(status.MemberURLs)}
 	c.tracker = &tracker{read: etcd.ReadProgress, clock: c.Clock, state: known}
+	if c.readProgress != nil {
+		c.tracker.read = c.readProgress
+	}
 	c.seen = nil // It lacks the current history.
 	return nil
 }

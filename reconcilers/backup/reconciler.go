@@ -71,6 +71,8 @@ type Reconciler struct {
 	memories   memories
 	// memberAt replaces recorder.MemberAt in tests.
 	memberAt func(string, etcd.Options) recorder.Source
+	// readProgress replaces etcd.ReadProgress in tests.
+	readProgress func(context.Context, etcd.Options) (etcd.Progress, error)
 }
 
 // How soon a backup is looked at again.

@@ -1,0 +1,130 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/cert"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// externalShelf is a shelf for an ExternalEtcdBackup, whose cluster is at revision 50 of the history "current".
+type externalShelf struct {
+	*shelf
+	cluster *outsideCluster
+}
+
+func newExternalShelf(t *testing.T) externalShelf {
+	s := externalShelf{newShelf(t), newOutsideCluster(1)}
+	s.cluster.index, s.cluster.revision = 53, 50
+	identity := &corev1.Secret{}
+	must(t, s.api.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "identity"}, identity))
+	b := &v1alpha1.ExternalEtcdBackup{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", CreationTimestamp: metav1.NewTime(start)},
+		Spec:       v1alpha1.ExternalEtcdBackupSpec{Endpoints: []v1alpha1.URL{"http://a:2379"}, IdentityRef: v1alpha1.LocalRef{Name: "identity"}, Schedule: "0 0 1 1 *", Retention: 1},
+	}
+	s.api = fake.NewClientBuilder().WithScheme(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b, identity).Build()
+	s.restart()
+	s.r.ExternalStores = func(context.Context, *v1alpha1.ExternalEtcdBackup) (store.Store, error) { return s.disk, nil }
+	s.r.readProgress = hosts{"a": s.cluster}.read
+	return s
+}
+
+func (s externalShelf) keepOf(history string, age time.Duration, keys int64) string {
+	at := start.Add(-age)
+	m := snapshot.Meta{
+		Name: snapshot.SnapshotName(at), Time: at, Namespace: "default", Cluster: "external:nightly", Keys: keys,
+		EtcdUID: history, EtcdClusterID: "1", External: &snapshot.External{Since: at},
+	}
+	sample.Put(s.t, s.disk, s.key, m)
+	return m.Name
+}
+
+func (s externalShelf) expectListed(want ...string) v1alpha1.ExternalEtcdBackupStatus {
+	s.t.Helper()
+	b := &v1alpha1.ExternalEtcdBackup{}
+	_, err := s.r.reconcile(s.t.Context(), reconcile.Request{NamespacedName: nightly}, b)
+	must(s.t, err)
+	must(s.t, s.api.Get(s.t.Context(), nightly, b))
+	if !slices.EqualFunc(b.Status.Snapshots, want, func(got v1alpha1.Snapshot, name string) bool { return got.Name == name }) {
+		s.t.Fatalf("the status is %+v, want the snapshots %q", b.Status, want)
+	}
+	return b.Status
+}
+
+func TestEarlierHistoriesAreKeptAndReported(t *testing.T) {
+	s := newExternalShelf(t)
+	oldest, last := s.keepOf("earlier", 40*day, 9), s.keepOf("earlier", 30*day, 9)
+	s.keepOf("current", 2*time.Hour, 1)
+	status := s.expectListed(s.keepOf("current", time.Hour, 1), last, oldest)
+	want := "quorate backup save externaletcdbackup/nightly -n default --snapshot " + last + " --revision 11 --output-file etcd.db"
+	if len(status.EarlierEtcds) != 1 || status.EarlierEtcds[0].RestoreCommand != want || !meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionClusterReplaced) {
+		t.Errorf("the status is %+v", status)
+	}
+}
+
+func TestSnapshotsWithoutKeysDisplaceNoOthers(t *testing.T) {
+	s := newExternalShelf(t)
+	withKeys := s.keepOf("current", 3*time.Hour, 9)
+	s.keepOf("current", 2*time.Hour, 0)
+	s.expectListed(s.keepOf("current", time.Hour, 0), withKeys)
+}
+
+func TestNothingIsPrunedUnderTheCorruptAlarm(t *testing.T) {
+	s := newExternalShelf(t)
+	s.cluster.isCorrupt = true
+	status := s.expectListed(s.keepOf("current", time.Hour, 1), s.keepOf("current", 2*time.Hour, 1))
+	if ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); ready.Reason != v1alpha1.ReasonClusterUnavailable {
+		t.Errorf("Ready is %+v", ready)
+	}
+}
+
+func TestExternalCredentials(t *testing.T) {
+	certificate, key, err := cert.GenerateSelfSignedCertKey("etcd.example.com", nil, nil)
+	must(t, err)
+	parse := func(endpoint string, data map[string]string) (credentials, error) {
+		secret := &corev1.Secret{Data: map[string][]byte{}}
+		for name, value := range data { // Windows saves the files like this.
+			secret.Data[name] = []byte("\ufeff" + strings.ReplaceAll(value+"\n", "\n", "\r\n"))
+		}
+		return parseCredentials(secret, []string{endpoint})
+	}
+	complete := map[string]string{"ca.crt": string(certificate), "tls.crt": string(certificate), "tls.key": string(key), "password": "open sesame "}
+	c, err := parse("https://a:2379", complete)
+	must(t, err)
+	if len(c.tls.Certificates) != 1 || c.login.Password != "open sesame " {
+		t.Errorf("got %+v", c)
+	}
+	for left, warns := range map[time.Duration]bool{31 * day: false, 29 * day: true, -day: true} {
+		if text := c.expiryText("etcd", c.expiring.NotAfter.Add(-left)); (text != "") != warns {
+			t.Errorf("%s before the expiry, the warning is %q", left, text)
+		}
+	}
+
+	if _, err := parse("http://a:2379", complete); err == nil {
+		t.Error("a password that was meant for TLS is sent without it")
+	}
+	for want, data := range map[string]map[string]string{
+		"none of the keys":        {"healthcheck-client.crt": string(certificate)},
+		"not a matching pair":     {"tls.crt": string(certificate)},
+		"ca.crt is not a PEM":     {"ca.crt": "/etc/kubernetes/pki/etcd/ca.crt"},
+		"key password is invalid": {"username": "backup"},
+	} {
+		if _, err := parse("https://a:2379", data); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
