@@ -13,13 +13,24 @@ const horizon = 5 * 366 * 24 * time.Hour
 
 // Due is when the snapshot after that of a time is due, in UTC.
 func Due(schedule string, after time.Time) (time.Time, error) {
+	due, err := ParseSchedule(schedule)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return due(after)
+}
+
+// ParseSchedule returns Due for one schedule.
+func ParseSchedule(schedule string) (func(after time.Time) (time.Time, error), error) {
 	s, err := cron.ParseStandard("CRON_TZ=UTC " + schedule)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("spec.schedule %q is not a valid schedule: %w", schedule, err)
+		return nil, fmt.Errorf("spec.schedule %q is not a valid schedule: %w", schedule, err)
 	}
-	at := s.Next(after.UTC())
-	if at.IsZero() || at.Sub(after) > horizon {
-		return time.Time{}, fmt.Errorf("spec.schedule %q never matches a date", schedule)
-	}
-	return at, nil
+	return func(after time.Time) (time.Time, error) {
+		at := s.Next(after.UTC())
+		if at.IsZero() || at.Sub(after) > horizon {
+			return time.Time{}, fmt.Errorf("spec.schedule %q never matches a date", schedule)
+		}
+		return at, nil
+	}, nil
 }

@@ -44,11 +44,15 @@ func (l lifecycle) hasExpired(written, now time.Time) bool {
 // conflict says why the rule does not fit the spec, or returns "". Admission refuses the same
 // for simple schedules, but CEL cannot evaluate a cron expression. The schedule is followed from since on.
 func (l lifecycle) conflict(spec v1alpha1.TalosEtcdBackupSpec, since time.Time, stored int) string {
+	due, err := snapshot.ParseSchedule(spec.Schedule)
+	if err != nil {
+		return "" // Ready reports the schedule.
+	}
 	scheduled, longestGap := 0, time.Duration(0)
 	for at := since; scheduled <= maxUnpruned; scheduled++ {
-		next, err := snapshot.Due(spec.Schedule, at)
+		next, err := due(at)
 		if err != nil {
-			return "" // Ready reports the schedule.
+			return ""
 		}
 		longestGap, at = max(longestGap, next.Sub(at)), next
 		if at.Sub(since) > time.Duration(l) {
@@ -136,6 +140,9 @@ func (c *summary) reportRetention() {
 		seen := cmp.Or(c.seen, &Catalog{})
 		conflict := rule.conflict(spec, c.backup.GetCreationTimestamp().Time, len(seen.Whole)+len(seen.NotTaken))
 		failure = trouble{reason: v1alpha1.ReasonLifecycleRule, text: cmp.Or(conflict, rule.overdue(seen.Whole, c.Clock.Now()))}
+		if seen.recordsErr != nil { // Without a rule, the pruning fails with it.
+			failure = trouble{reason: v1alpha1.ReasonStoreUnusable, text: "Safety snapshots cannot be merged: " + conditions.Sentence(seen.recordsErr)}
+		}
 	}
 	c.setWarning(v1alpha1.ConditionRetentionFailed, failure.reason, failure.text)
 

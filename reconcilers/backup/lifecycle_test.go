@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -197,4 +198,14 @@ func TestMissingLifecycleRuleIsReported(t *testing.T) {
 		w.run()
 		w.warns(v1alpha1.ConditionRetentionFailed, "is still in the store")
 	})
+}
+
+func TestUnreadableRecordIsReportedUnderALifecycleRule(t *testing.T) {
+	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.LifecycleExpirationDays = 30 })
+	c := &summary{backupCycle: w.r.newCycle(w.backup())}
+	c.seen = &Catalog{recordsErr: snapshot.ErrNewerMeta}
+	c.reportRetention()
+	if failed := c.Condition(v1alpha1.ConditionRetentionFailed); failed == nil || !strings.Contains(failed.Message, "cannot be merged") {
+		t.Errorf("RetentionFailed is %+v", failed)
+	}
 }

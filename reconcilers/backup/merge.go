@@ -145,7 +145,7 @@ type merger struct {
 // merge turns the snapshots in parts into ordinary ones, once no restore needs the disks and the network.
 func (c *merger) merge(ctx context.Context) error {
 	if c.inParts != nil || c.markerDoubt != nil || c.seen.recordsErr != nil {
-		return nil //nolint:nilerr // The pruning reports a record that cannot be read.
+		return nil //nolint:nilerr // RetentionFailed reports a record that cannot be read.
 	}
 	if len(c.seen.records)+len(c.seen.spentParts(nil)) == 0 {
 		c.memory.update(func(r *remembered) { r.partDeletions = stuck{} })

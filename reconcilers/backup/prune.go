@@ -106,20 +106,22 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 	if errors.Is(err, cycle.ErrOver) || errors.Is(err, errNewWork) {
 		return 0, err
 	}
-	errs := []error{err}
-	hasFailedOften := func() bool {
-		errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
-		return len(errs) >= maxFailedDeletions
+	var errs []error
+	note := func(err error) {
+		if err != nil {
+			errs = append(errs, err)
+		}
 	}
+	note(err)
 	slices.SortFunc(surplus, newestFirst)
 	for _, e := range slices.Backward(surplus) { // The lock on the oldest ends first.
-		if pinned[e.Name] || isNeeded(e) || hasFailedOften() {
+		if pinned[e.Name] || isNeeded(e) || len(errs) >= maxFailedDeletions {
 			continue
 		}
 		// A record goes first. The next reconcile finds its parts unused.
 		if i := slices.IndexFunc(c.seen.records, func(r changes.Parts) bool { return r.Name == e.Name }); i >= 0 {
 			gone++
-			errs = append(errs, c.archive().DeleteRecord(ctx, c.seen.records[i]))
+			note(c.archive().DeleteRecord(ctx, c.seen.records[i]))
 			continue
 		}
 		err := c.store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)
@@ -127,11 +129,11 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 			gone++
 			err = c.store.Delete(ctx, e.Name)
 		}
-		errs = append(errs, err)
+		note(err)
 	}
 	for _, o := range leftovers {
-		if !hasFailedOften() {
-			errs = append(errs, c.removeLeftover(ctx, o))
+		if len(errs) < maxFailedDeletions {
+			note(c.removeLeftover(ctx, o))
 		}
 	}
 	return gone, cmp.Or(errs...) // A bucket that refuses deletions gives the same error for each.

@@ -37,8 +37,19 @@ func (a Archive) NoteAccess(ctx context.Context, source Source, n AccessNote) er
 	id := source.id()
 	fields := fmt.Sprintf(noteFields, id.uid, id.cluster, n.After.UnixNano(), n.Revision, n.Access.Revision, n.Access.Enabled, n.MayBeEarlier)
 	body := a.Owner.notePrefix() + strings.ReplaceAll(fields, " ", "-")
-	_, err := a.Store.Put(ctx, body+"."+nameEncoding.EncodeToString(a.Key.Tag(noteKind, body)), strings.NewReader("\n"))
+	return a.putSignedName(ctx, noteKind, body, ".")
+}
+
+// putSignedName stores an object whose name is all that it says.
+func (a Archive) putSignedName(ctx context.Context, kind, body, separator string) error {
+	_, err := a.Store.Put(ctx, body+separator+nameEncoding.EncodeToString(a.Key.Tag(kind, body)), strings.NewReader("\n"))
 	return err
+}
+
+func (a Archive) parseSignedName(kind, name, separator string) (body string, isValid bool) {
+	body, signature, _ := strings.Cut(name, separator)
+	tag, err := nameEncoding.DecodeString(signature)
+	return body, err == nil && a.Key.HasTag(tag, kind, body)
 }
 
 // eachNote lists the owner's notes that have a valid signature.
@@ -50,9 +61,8 @@ func (a Archive) eachNote(ctx context.Context, use func(name string, source sour
 		if err != nil {
 			return err
 		}
-		body, signature, _ := strings.Cut(object.Name, ".")
-		tag, err := nameEncoding.DecodeString(signature)
-		if err != nil || !a.Key.HasTag(tag, noteKind, body) {
+		body, isValid := a.parseSignedName(noteKind, object.Name, ".")
+		if !isValid {
 			continue
 		}
 		var n AccessNote

@@ -14,16 +14,12 @@ const (
 
 // Withdraw takes a segment out of its chain in a store that refuses to delete it.
 func (a Archive) Withdraw(ctx context.Context, s Segment) error {
-	body := s.unsignedName()
-	_, err := a.Store.Put(ctx, body+withdrawalMark+nameEncoding.EncodeToString(a.Key.Tag(withdrawalKind, body)), strings.NewReader("\n"))
-	return err
+	return a.putSignedName(ctx, withdrawalKind, s.unsignedName(), withdrawalMark)
 }
 
 // parseWithdrawal returns the unsigned name of the withdrawn segment, or false for any other object.
 func (a Archive) parseWithdrawal(name string) (string, bool) {
-	body, signature, found := strings.Cut(name, withdrawalMark)
-	tag, err := nameEncoding.DecodeString(signature)
-	return body, found && err == nil && a.Key.HasTag(tag, withdrawalKind, body)
+	return a.parseSignedName(withdrawalKind, name, withdrawalMark)
 }
 
 func (s Segment) unsignedName() string { return s.Name[:strings.LastIndexByte(s.Name, '-')] }
