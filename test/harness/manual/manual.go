@@ -30,6 +30,18 @@ type Page struct {
 // Block is a code block. An indented block has no language.
 type Block struct {
 	Language, Text string
+	// Section is the anchor of the last heading before the block.
+	Section string
+}
+
+// Commands returns the lines of the sh blocks under the heading that has this anchor.
+func (p *Page) Commands(section string) (lines []string) {
+	for _, block := range p.Blocks {
+		if block.Language == "sh" && block.Section == section {
+			lines = append(lines, strings.Split(strings.TrimSpace(block.Text), "\n")...)
+		}
+	}
+	return lines
 }
 
 // ReadAll reads the pages under docs, and those at the top of the repository and of test.
@@ -61,21 +73,22 @@ func Read(root, path string) (Page, error) {
 	}
 	page := Page{Path: path, Anchors: map[string]bool{}}
 	document := goldmark.New(goldmark.WithExtensions(extension.Table)).Parser().Parse(text.NewReader(source))
+	var section string
 	err = ast.Walk(document, func(node ast.Node, entering bool) (ast.WalkStatus, error) {
 		if !entering {
 			return ast.WalkContinue, nil
 		}
 		switch n := node.(type) {
 		case *ast.Heading:
-			page.addAnchor(string(n.Lines().Value(source)))
+			section = page.addAnchor(string(n.Lines().Value(source)))
 		case *ast.Link:
 			page.Links = append(page.Links, string(n.Destination))
 		case *ast.Image:
 			page.Links = append(page.Links, string(n.Destination))
 		case *ast.FencedCodeBlock:
-			page.Blocks = append(page.Blocks, Block{string(n.Language(source)), string(n.Lines().Value(source))})
+			page.Blocks = append(page.Blocks, Block{string(n.Language(source)), string(n.Lines().Value(source)), section})
 		case *ast.CodeBlock:
-			page.Blocks = append(page.Blocks, Block{Text: string(n.Lines().Value(source))})
+			page.Blocks = append(page.Blocks, Block{Text: string(n.Lines().Value(source)), Section: section})
 		}
 		return ast.WalkContinue, nil
 	})
@@ -88,11 +101,12 @@ func anchorOf(heading string) string {
 	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
-func (p *Page) addAnchor(heading string) {
+func (p *Page) addAnchor(heading string) string {
 	base := anchorOf(heading)
 	anchor := base
 	for n := 1; p.Anchors[anchor]; n++ {
 		anchor = fmt.Sprintf("%s-%d", base, n)
 	}
 	p.Anchors[anchor] = true
+	return anchor
 }

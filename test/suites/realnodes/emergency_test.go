@@ -92,6 +92,9 @@ func TestManualOfLostQuorum(t *testing.T) {
 		t.Fatalf("the page has other commands than this test runs: %q", commands)
 	}
 	taint, recovery, accept := commands[0], commands[1], commands[2]
+	if shown, _ := examples(t, "docs/emergency.md"); !slices.Contains(shown, taint) || !slices.Contains(shown, recovery) {
+		t.Errorf("the emergency page has %q, want %q and %q", shown, taint, recovery)
+	}
 	e := orders(t)
 
 	t.Run("recover", func(t *testing.T) {
@@ -100,9 +103,6 @@ func TestManualOfLostQuorum(t *testing.T) {
 		want := strings.Replace(recovery, " orders ", " orders -n default ", 1)
 		if described := typeLine(t, "kubectl describe etcd orders"); got.Status.RecoveryCommand != want || !strings.Contains(described, "first: "+want+"\n") {
 			t.Errorf("the status has the command %q, and the page %q", got.Status.RecoveryCommand, want)
-		}
-		if shown, _ := examples(t, "docs/etcd/troubleshooting.md"); !slices.Contains(shown, want) {
-			t.Errorf("the troubleshooting page has %q, want %q", shown, want)
 		}
 		typeLine(t, recovery)
 		must(t, e.WaitSettled(within(t, limit), 3))

@@ -3,16 +3,19 @@ package talosrestore
 import (
 	"context"
 	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/manual"
 	"github.com/quorate/quorate/test/harness/restoreworld"
 )
 
@@ -41,10 +44,7 @@ func TestRestoreToATarget(t *testing.T) {
 		}))
 		return at
 	}
-	restoreTo := func(name string, target v1alpha1.RestoreTarget) string {
-		order := restoreworld.Order(name, restoreworld.Backup, "")
-		order.Spec.EtcdRestore.Target = &target
-		must(t, shared.Client.Create(within(t), order))
+	resultOf := func(name string) string {
 		done, err := shared.Completed(within(t), name)
 		must(t, err)
 		if done.Spec.EtcdRestore.Target == nil {
@@ -61,7 +61,7 @@ func TestRestoreToATarget(t *testing.T) {
 	must(t, shared.Delete(within(t), "recorded"))
 	must(t, shared.Write(within(t), "too-late", "after"))
 	recorded()
-	if result := restoreTo("to-a-time", v1alpha1.RestoreTarget{Time: &metav1.Time{Time: moment}}); !strings.Contains(result, "("+moment.Format(time.RFC3339)+")") {
+	if result := resultOf(followEmergencyPage(t, moment)); !strings.Contains(result, "("+moment.Format(time.RFC3339)+")") {
 		t.Errorf("the result does not name the time %s", moment)
 	}
 	has(t, "recorded", "before")
@@ -70,6 +70,33 @@ func TestRestoreToATarget(t *testing.T) {
 	recorded()
 	must(t, shared.Write(within(t), "recorded", "last"))
 	recorded()
-	restoreTo("to-the-latest", v1alpha1.RestoreTarget{Latest: true})
+	order := restoreworld.Order("to-the-latest", restoreworld.Backup, "")
+	order.Spec.EtcdRestore.Target = &v1alpha1.RestoreTarget{Latest: true}
+	must(t, shared.Client.Create(within(t), order))
+	resultOf(order.Name)
 	has(t, "recorded", "last")
+}
+
+// followEmergencyPage restores a time with the manual's commands, and returns the name of the operation.
+func followEmergencyPage(t *testing.T, moment time.Time) string {
+	t.Helper()
+	page, err := manual.Read("../../..", "docs/emergency.md")
+	must(t, err)
+	kubeconfig, err := shared.WriteKubeconfig(filepath.Join(t.TempDir(), "kubeconfig"))
+	must(t, err)
+	var out []byte
+	for _, line := range page.Commands("talos-must-go-back-in-time") {
+		line = strings.Replace(line, "2030-01-02T03:15:00Z", moment.Format(time.RFC3339), 1)
+		cmd := exec.CommandContext(within(t), shared.Binary(), strings.Fields(line)[1:]...)
+		cmd.Env = []string{"KUBECONFIG=" + kubeconfig, "TMPDIR=" + t.TempDir()}
+		cmd.Stdin = strings.NewReader("y\n" + restoreworld.Cluster + "\n")
+		out, err = cmd.CombinedOutput()
+		t.Logf("$ %s\n%s", line, out)
+		must(t, err)
+	}
+	completed := regexp.MustCompile(`talosoperation\.quorate\.dev/(\S+) completed`).FindSubmatch(out)
+	if completed == nil {
+		t.Fatal("the page's last command has completed no operation")
+	}
+	return string(completed[1])
 }
