@@ -24,7 +24,6 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/offline"
 	"github.com/quorate/quorate/internal/restore/running"
-	"github.com/quorate/quorate/internal/store"
 )
 
 const talosOfflineHelp = `Restore the etcd of a Talos cluster without the Kubernetes API. All writes after the
@@ -39,9 +38,7 @@ Otherwise it starts a new one, which requires --node-endpoint, and --snapshot or
 --to-time, --to-revision and --to-latest. Use --without for each control plane node that
 will stay powered off.
 
-The credentials of an S3 store are read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
-and, for temporary credentials, AWS_SESSION_TOKEN. Those of an Azure store are read from
-AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.
+` + cli.StoreCredentialsHelp + `
 
 Exit codes:
 
@@ -76,104 +73,29 @@ func newTalosOfflineCommand(version string) *cobra.Command {
 }
 
 type recoverOptions struct {
-	version                string
-	bundle, store          string
-	endpoint, region, ca   string
-	azureEndpoint, azureCA string
-	encryption             v1alpha1.ServerSideEncryption
-	kmsKeyID               string
-	nodes, without         []string
-	adoptMarker, hostStyle bool
+	version, bundle string
+	store           cli.StoreFlags
+	nodes, without  []string
+	adoptMarker     bool
 }
 
 func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.bundle, "bundle", "", "Path to the Talos secrets bundle. Required.")
-	flags.StringVar(&o.store, "store", "", "Location of the backups: s3://bucket/prefix, azure://container/prefix or a local directory. Required.")
-	flags.StringVar(&o.endpoint, "s3-endpoint", "", "URL of the object store. Defaults to the AWS S3 endpoint of the region.")
-	flags.BoolVar(&o.hostStyle, "s3-host-style", false, "Use virtual-hosted-style URLs with --s3-endpoint instead of path-style URLs.")
-	flags.StringVar(&o.region, "s3-region", v1alpha1.DefaultRegion, "Region of the object store.")
-	flags.StringVar(&o.ca, "s3-ca", "", "Path to the CA bundle of the object store. Defaults to the system's trusted CAs.")
-	flags.StringVar((*string)(&o.encryption), "s3-server-side-encryption", "", "Server-side encryption to request for new objects: AES256 or aws:kms.")
-	flags.StringVar(&o.kmsKeyID, "s3-kms-key-id", "", "ID, alias or ARN of the KMS key for new objects. Implies --s3-server-side-encryption aws:kms.")
-	flags.StringVar(&o.azureEndpoint, "azure-endpoint", "", "URL of the Azure storage account, such as https://ACCOUNT.blob.core.windows.net. Required for an Azure store.")
-	flags.StringVar(&o.azureCA, "azure-ca", "", "Path to the CA bundle of --azure-endpoint. Defaults to the system's trusted CAs.")
+	o.store.AddFlags(flags, "Required.")
+	flags.StringVar((*string)(&o.store.Encryption), "s3-server-side-encryption", "", "Server-side encryption to request for new objects: AES256 or aws:kms.")
+	flags.StringVar(&o.store.KMSKeyID, "s3-kms-key-id", "", "ID, alias or ARN of the KMS key for new objects. Implies --s3-server-side-encryption aws:kms.")
 	flags.StringArrayVar(&o.without, "without", nil, "Name or endpoint of a control plane node to exclude from the restore. The node must stay powered off until it is wiped. Can be repeated.")
 	flags.BoolVar(&o.adoptMarker, "adopt-marker", false, "Resume a restore whose marker is not signed for this store, such as one started by an older Quorate. Use it only if you trust the printed plan.")
 	flags.StringArrayVar(&o.nodes, "node-endpoint", nil, "Talos API endpoint of a control plane node. Repeat for each node; etcd is recovered on the first. Not needed to resume a restore.")
 }
 
-const s3Scheme = "s3://"
-
-var (
-	errNoBundle      = errors.New("--bundle is required: pass the path to the cluster's Talos secrets bundle")
-	errNoStore       = errors.New("--store is required: pass the location of the backups, as s3://bucket/prefix, azure://container/prefix or a directory")
-	errAzureEndpoint = errors.New("--store azure://container/prefix and --azure-endpoint must be used together")
-)
+var errNoBundle = errors.New("--bundle is required: pass the path to the cluster's Talos secrets bundle")
 
 func (o *recoverOptions) check() error {
-	switch {
-	case o.bundle == "":
+	if o.bundle == "" {
 		return errNoBundle
-	case o.store == "" || o.store == s3Scheme || o.store == store.AzureScheme:
-		return errNoStore
-	case strings.HasPrefix(o.store, store.AzureScheme) != (o.azureEndpoint != ""):
-		return errAzureEndpoint
 	}
-	return nil
-}
-
-// at is where the objects are; nil if they are in a folder.
-func (o *recoverOptions) at() *restoring.StoreSettings {
-	var at restoring.StoreSettings
-	scheme, path, _ := strings.Cut(o.store, "://")
-	switch scheme + "://" {
-	case s3Scheme:
-		at.Endpoint, at.Region = o.endpoint, o.region
-	case store.AzureScheme:
-		at.Provider, at.Endpoint = v1alpha1.ProviderAzure, o.azureEndpoint
-	default:
-		return nil
-	}
-	if path == "" {
-		return nil // a folder named s3 or azure
-	}
-	bucket, prefix, _ := strings.Cut(path, "/")
-	at.Bucket, at.Prefix = bucket, strings.Trim(prefix, "/")
-	return &at
-}
-
-// open is the store that the flags and the environment name.
-func (o *recoverOptions) open() (store.Store, error) {
-	at := o.at()
-	if at == nil {
-		return folderAt(o.store)
-	}
-	options := store.Options{Provider: at.Provider, Endpoint: at.Endpoint, HostStyle: o.hostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
-		ServerSideEncryption: o.encryption, KMSKeyID: o.kmsKeyID,
-		AccessKeyID: os.Getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: os.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: os.Getenv("AWS_SESSION_TOKEN")}
-	caFile := o.ca
-	if at.Provider == v1alpha1.ProviderAzure {
-		options.AccountName, options.AccountKey, caFile = os.Getenv("AZURE_STORAGE_ACCOUNT"), os.Getenv("AZURE_STORAGE_KEY"), o.azureCA
-		if options.AccountName == "" || options.AccountKey == "" {
-			return nil, cli.UsageError(errors.New("set AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY to the name and an access key of the storage account"))
-		}
-	}
-	if caFile != "" {
-		ca, err := os.ReadFile(caFile)
-		if err != nil {
-			return nil, fmt.Errorf("read the object store's CA bundle: %w", err)
-		}
-		options.CA = ca
-	}
-	return store.New(options)
-}
-
-// folderAt is a folder that is there: one that was mistyped would be made, and be empty.
-func folderAt(dir string) (store.Store, error) {
-	if is, err := os.Stat(dir); err != nil || !is.IsDir() {
-		return nil, cli.UsageError(fmt.Errorf("%s is not a directory. Set --store to the directory that contains the backups, to %sbucket/prefix or to %scontainer/prefix", dir, s3Scheme, store.AzureScheme))
-	}
-	return store.NewFolder(dir)
+	return o.store.Check()
 }
 
 func runRecover(cmd *cobra.Command, o recoverOptions, said liveOptions, p *cli.Person, output string) (err error) {
@@ -198,7 +120,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", o.bundle, err)
 	}
-	at, err := o.open()
+	at, err := o.store.Open()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -212,8 +134,8 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 	}
 	nodes := &restore.Talos{Bundle: secrets.Bundle}
 	r = &offline.Recovery{
-		Store: at, At: o.at(), Key: secrets.Key, Authorities: secrets.Authorities,
-		Offline: restoring.Recovery{Store: o.store, Endpoint: cmp.Or(o.azureEndpoint, o.endpoint), Region: o.region, HostStyle: o.hostStyle, ServerSideEncryption: o.encryption, KMSKeyID: o.kmsKeyID},
+		Store: at, At: o.store.Settings(), Key: secrets.Key, Authorities: secrets.Authorities,
+		Offline: restoring.Recovery{Store: o.store.Location, Endpoint: cmp.Or(o.store.AzureEndpoint, o.store.Endpoint), Region: o.store.Region, HostStyle: o.store.HostStyle, ServerSideEncryption: o.store.Encryption, KMSKeyID: o.store.KMSKeyID},
 		Nodes:   nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Target: said.target, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
 		WriteStopDeadlineSeconds: int32(said.writeStopDeadline.Seconds()),

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -19,20 +20,20 @@ func TestRestoreRecoverFromAzure(t *testing.T) {
 		w.WriteHeader(http.StatusNotFound)
 	}))
 	defer server.Close()
-	for _, o := range []recoverOptions{{bundle: "b", store: "azure://backups"}, {bundle: "b", store: "s3://backups", azureEndpoint: server.URL}} {
-		if err := o.check(); !errors.Is(err, errAzureEndpoint) {
+	for _, o := range []recoverOptions{{bundle: "b", store: cli.StoreFlags{Location: "azure://backups"}}, {bundle: "b", store: cli.StoreFlags{Location: "s3://backups", AzureEndpoint: server.URL}}} {
+		if err := o.check(); err == nil || err.Error() != "--store azure://container/prefix and --azure-endpoint must be used together" {
 			t.Errorf("%+v: %v", o, err)
 		}
 	}
-	o := recoverOptions{bundle: "b", store: "azure://backups/prod/", azureEndpoint: server.URL}
+	o := recoverOptions{bundle: "b", store: cli.StoreFlags{Location: "azure://backups/prod/", AzureEndpoint: server.URL}}
 	check(t, o.check())
 	t.Setenv("AZURE_STORAGE_ACCOUNT", "account")
 	t.Setenv("AZURE_STORAGE_KEY", "")
-	if _, err := o.open(); err == nil || !strings.Contains(err.Error(), "AZURE_STORAGE_KEY") {
+	if _, err := o.store.Open(); err == nil || !strings.Contains(err.Error(), "AZURE_STORAGE_KEY") {
 		t.Errorf("without a key: %v", err)
 	}
 	t.Setenv("AZURE_STORAGE_KEY", "c2VjcmV0")
-	at, err := o.open()
+	at, err := o.store.Open()
 	check(t, err)
 	if _, err := at.Stat(t.Context(), "a"); !errors.Is(err, store.ErrNotFound) {
 		t.Error(err)

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/restoring"
 )
 
@@ -19,11 +20,11 @@ func TestRestoreRecoverSessionToken(t *testing.T) {
 	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key", "AWS_SESSION_TOKEN": "for a time"} {
 		t.Setenv(name, value)
 	}
-	o := recoverOptions{store: "s3://backups/prod", endpoint: server.URL, region: "us-east-1"}
-	if is := o.at(); is == nil || *is != (restoring.StoreSettings{Endpoint: server.URL, Region: "us-east-1", Bucket: "backups", Prefix: "prod"}) {
+	o := recoverOptions{store: cli.StoreFlags{Location: "s3://backups/prod", Endpoint: server.URL, Region: "us-east-1"}}
+	if is := o.store.Settings(); is == nil || *is != (restoring.StoreSettings{Endpoint: server.URL, Region: "us-east-1", Bucket: "backups", Prefix: "prod"}) {
 		t.Errorf("the store is at %+v", is)
 	}
-	at, err := o.open()
+	at, err := o.store.Open()
 	check(t, err)
 	if _, err := at.Stat(t.Context(), "etcd-restore.marker.json"); err == nil || token != "for a time" {
 		t.Errorf("got %v, and the token %q", err, token)
