@@ -128,7 +128,10 @@ type onlyWriter struct{ io.Writer }
 // ErrChecksum, or what r failed with. It gives the size and the sum of the whole.
 func Check(r io.Reader) (size int64, sum string, err error) {
 	plain := newTrailer()
-	if _, err := io.CopyBuffer(onlyWriter{plain}, onlyReader{r}, make([]byte, blockSize)); err != nil {
+	summing := newAside(plain) // r may decrypt and write a file, which takes about as long as the sum.
+	_, err = io.CopyBuffer(summing, onlyReader{r}, make([]byte, blockSize))
+	summing.Close()
+	if err != nil {
 		return 0, "", fmt.Errorf("read the snapshot: %w", err)
 	}
 	if err := plain.check(); err != nil {

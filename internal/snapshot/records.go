@@ -33,6 +33,8 @@ type Query struct {
 	// History selects every write and deletion up to Revision that the file still has, oldest first.
 	// Up to Revisions.First, compaction has removed most of them.
 	History bool `json:"history,omitempty"`
+	// AllVersions selects the same records as History, but sorted by key, and those of one key newest first.
+	AllVersions bool `json:"allVersions,omitempty"`
 	// Held, if it is not nil, is set before the first record.
 	Held *Revisions `json:"-"`
 }

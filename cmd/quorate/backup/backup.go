@@ -3,7 +3,9 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,8 +24,9 @@ import (
 
 // options are those that all commands on backups share.
 type options struct {
-	flags  *genericclioptions.ConfigFlags
-	output string
+	flags   *genericclioptions.ConfigFlags
+	output  string
+	offline offlineOptions
 	// client is made from flags, and stores of it; a test sets all of these.
 	client    client.WithWatch
 	stores    backup.Stores
@@ -35,12 +38,12 @@ func newOptions() *options {
 	return &options{flags: cli.NewConfigFlags(), inspector: &snapshot.Worker{}, now: time.Now}
 }
 
-const backupHelp = `List, create, import, verify and read the snapshots of an Etcd or a Talos cluster.
+const backupHelp = `List, create, import, verify, read and save the snapshots of an etcd cluster.
 
-An EtcdBackup or a TalosEtcdBackup takes snapshots on a schedule. Each snapshot is
-encrypted, uploaded, read back from the object store and verified before it is listed.
+An EtcdBackup, an ExternalEtcdBackup or a TalosEtcdBackup takes snapshots on a schedule. Each
+snapshot is encrypted, uploaded, read back from the object store and verified before it is listed.
 
-If an EtcdBackup and a TalosEtcdBackup have the same name, use KIND/NAME.`
+If backups of several kinds have the same name, use KIND/NAME.`
 
 // NewCommand returns quorate backup.
 func NewCommand() *cobra.Command {
@@ -51,13 +54,17 @@ func newBackupCommandOf(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "backup",
 		Aliases: []string{"backups"},
-		Short:   "List, create, import, verify and read etcd snapshots",
+		Short:   "List, create, import, verify, read and save etcd snapshots",
 		Long:    backupHelp,
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    cli.ShowHelp,
 	}
-	cmd.AddCommand(newListCommand(o), newNowCommand(o), newVerifyCommand(o), newImportCommand(o))
-	cmd.AddCommand(newKeysCommand(o), newGetCommand(o), newHistoryCommand(o), newDiffCommand(o), newExportCommand(o))
+	cmd.AddCommand(newNowCommand(o), newImportCommand(o))
+	for _, newReader := range []func(*options) *cobra.Command{
+		newListCommand, newVerifyCommand, newKeysCommand, newGetCommand, newHistoryCommand, newDiffCommand, newExportCommand, newSaveCommand,
+	} {
+		cmd.AddCommand(o.offline.extend(newReader(o)))
+	}
 	return cmd
 }
 
@@ -94,7 +101,7 @@ func (o *options) connect() (namespace string, err error) {
 func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Backup, error) {
 	kind, name, qualified := strings.Cut(arg, "/")
 	if !qualified {
-		return o.getEither(ctx, namespace, arg)
+		return o.getAny(ctx, namespace, arg)
 	}
 	var b v1alpha1.Backup
 	switch strings.TrimSuffix(strings.ToLower(kind), "."+v1alpha1.Group) {
@@ -102,8 +109,10 @@ func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Back
 		b = &v1alpha1.EtcdBackup{}
 	case "talosetcdbackup", "talosetcdbackups", "teb":
 		b = &v1alpha1.TalosEtcdBackup{}
+	case "externaletcdbackup", "externaletcdbackups", "xeb":
+		b = &v1alpha1.ExternalEtcdBackup{}
 	default:
-		return nil, cli.UsageError(fmt.Errorf("%q: expected NAME, etcdbackup/NAME or talosetcdbackup/NAME; use -n for the namespace", arg))
+		return nil, cli.UsageError(fmt.Errorf("%q: expected NAME, etcdbackup/NAME, externaletcdbackup/NAME or talosetcdbackup/NAME; use -n for the namespace", arg))
 	}
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
@@ -113,18 +122,25 @@ func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Back
 	return b, nil
 }
 
-func (o *options) getEither(ctx context.Context, namespace, name string) (v1alpha1.Backup, error) {
-	talos, err := o.get(ctx, namespace, "talosetcdbackup/"+name)
-	if err != nil && !operate.IsKindUnavailable(err) {
-		return nil, err
+func (o *options) getAny(ctx context.Context, namespace, name string) (v1alpha1.Backup, error) {
+	var found v1alpha1.Backup
+	var names, failures []string
+	for _, kind := range []string{"talosetcdbackup", "etcdbackup", "externaletcdbackup"} {
+		switch b, err := o.get(ctx, namespace, kind+"/"+name); {
+		case err == nil:
+			found, names = b, append(names, kind+"/"+name)
+		case !operate.IsKindUnavailable(err):
+			return nil, err
+		default:
+			failures = append(failures, err.Error())
+		}
 	}
-	switch etcd, missing := o.get(ctx, namespace, "etcdbackup/"+name); {
-	case err == nil && missing == nil:
-		return nil, cli.UsageError(fmt.Errorf("the name is ambiguous: use etcdbackup/%s or talosetcdbackup/%[1]s", name))
-	case missing == nil:
-		return etcd, nil
-	case err != nil:
-		return nil, fmt.Errorf("%w; %w", err, missing)
+	if len(names) > 1 {
+		slices.Sort(names)
+		return nil, cli.UsageError(errors.New("the name is ambiguous: use " + strings.Join(names, " or ")))
 	}
-	return talos, nil
+	if found == nil {
+		return nil, errors.New(strings.Join(failures, "; "))
+	}
+	return found, nil
 }

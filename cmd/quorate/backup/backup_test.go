@@ -128,23 +128,30 @@ func (w *backupWorld) Inspect(_ context.Context, path string) (found snapshot.In
 // gives compares all that a command line gives.
 func (w *backupWorld) gives(code int, stdout, stderr string, args ...string) {
 	w.t.Helper()
+	if got, out, errs := w.run(append(args, "-n", "factory")...); got != code || out != stdout || errs != stderr {
+		w.t.Errorf("%q\ngot  %d\n%s\n%s\nwant %d\n%s\n%s", args, got, out, errs, code, stdout, stderr)
+	}
+}
+
+func (w *backupWorld) run(args ...string) (code int, stdout, stderr string) {
 	o := newOptions()
 	o.client, o.inspector, o.now = w.api, w, func() time.Time { return backupNow }
+	if w.api == nil { // The test has only a store, with real snapshots.
+		o.inspector = &snapshot.Worker{}
+	}
 	o.stores = func(context.Context, *v1alpha1.TalosEtcdBackup) (store.Store, error) { return w.store, nil }
 	cmd := newBackupCommandOf(o)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	var out, errs bytes.Buffer
 	cmd.SetOut(&out)
 	cmd.SetErr(&errs)
-	cmd.SetArgs(append(args, "-n", "factory"))
+	cmd.SetArgs(args)
 	got := cli.ExitOK
 	if err := cmd.ExecuteContext(w.t.Context()); err != nil {
 		_, _ = io.WriteString(&errs, err.Error()+"\n")
 		got = cli.ExitCode(err)
 	}
-	if got != code || out.String() != stdout || errs.String() != stderr {
-		w.t.Errorf("%q\ngot  %d\n%s\n%s\nwant %d\n%s\n%s", args, got, out.String(), errs.String(), code, stdout, stderr)
-	}
+	return got, out.String(), errs.String()
 }
 
 const snapshotTable = `BACKUP          CLUSTER  SNAPSHOT                            AGE  BYTES  REVISION  VERIFIED  UNDO OF  SIGNED
@@ -175,12 +182,12 @@ func TestBackupList(t *testing.T) {
   time: "2030-01-02T14:00:00Z"
   undoOf: rewind
 `, "", "list", "hourly", "-o", "yaml")
-	w.gives(1, "", "get talosetcdbackup/weekly in factory: talosetcdbackups.quorate.dev \"weekly\" not found; get etcdbackup/weekly in factory: etcdbackups.quorate.dev \"weekly\" not found\n", "list", "weekly")
+	w.gives(1, "", "get talosetcdbackup/weekly in factory: talosetcdbackups.quorate.dev \"weekly\" not found; get etcdbackup/weekly in factory: etcdbackups.quorate.dev \"weekly\" not found; get externaletcdbackup/weekly in factory: externaletcdbackups.quorate.dev \"weekly\" not found\n", "list", "weekly")
 	w.gives(2, "", "a backup name cannot be combined with --all-namespaces\n", "list", "hourly", "-A")
 	w.gives(2, "", "unknown output format \"xml\"; must be one of table, json, yaml\n", "list", "-o", "xml")
 	check(t, w.api.DeleteAllOf(t.Context(), &v1alpha1.TalosEtcdBackup{}, client.InNamespace("factory")))
-	w.gives(0, "", "No EtcdBackup or TalosEtcdBackup found in any namespace.\n", "list", "-A")
-	w.gives(0, "", "No EtcdBackup or TalosEtcdBackup found in namespace factory. Try -n or -A.\n", "list")
+	w.gives(0, "", "No EtcdBackup, ExternalEtcdBackup or TalosEtcdBackup found in any namespace.\n", "list", "-A")
+	w.gives(0, "", "No EtcdBackup, ExternalEtcdBackup or TalosEtcdBackup found in namespace factory. Try -n or -A.\n", "list")
 	w.gives(0, "[]\n", "", "list", "-o", "json")
 }
 

@@ -55,8 +55,8 @@ var categories = []struct {
 
 type exportOptions struct {
 	export.Options
-	source                             source
-	selector, encryptionConfig, bundle string
+	source                     source
+	selector, encryptionConfig string
 }
 
 func newExportCommand(o *options) *cobra.Command {
@@ -76,7 +76,7 @@ func newExportCommand(o *options) *cobra.Command {
 	flags.StringSliceVar(&e.Names, "name", nil, "Export the objects with these names.")
 	flags.StringVarP(&e.selector, "selector", "l", "", "Export the objects that match this label selector.")
 	flags.StringVar(&e.encryptionConfig, "encryption-config", "", "File with the API server's EncryptionConfiguration.")
-	flags.StringVar(&e.bundle, "bundle", "", "File with the Talos secrets bundle, from talosctl gen secrets.")
+	flags.StringVar(&o.offline.bundle, "bundle", "", "File with the Talos secrets bundle, from talosctl gen secrets.")
 	flags.StringVar(&e.Prefix, "etcd-prefix", export.DefaultPrefix, "The API server's --etcd-prefix.")
 	for _, c := range categories {
 		flags.Bool("include-"+string(c.Category), false, c.help)
@@ -87,7 +87,7 @@ func newExportCommand(o *options) *cobra.Command {
 }
 
 func (o *options) export(cmd *cobra.Command, args []string, e exportOptions) (err error) {
-	if err := e.complete(cmd); err != nil {
+	if err := e.complete(cmd, &o.offline); err != nil {
 		return cli.UsageError(err)
 	}
 	var result *export.Result
@@ -119,9 +119,9 @@ func (o *options) export(cmd *cobra.Command, args []string, e exportOptions) (er
 }
 
 // complete checks the flags and reads the keys, before a snapshot is downloaded.
-func (e *exportOptions) complete(cmd *cobra.Command) (err error) {
+func (e *exportOptions) complete(cmd *cobra.Command, offline *offlineOptions) (err error) {
 	flags := cmd.Flags()
-	if e.source.file != "" && flags.Changed("namespace") {
+	if (e.source.file != "" || offline.isSet()) && flags.Changed("namespace") {
 		return errors.New("-n is the namespace of a backup; to select objects, use --from-namespace")
 	}
 	// An unset variable in a script must not select the whole cluster.
@@ -142,20 +142,20 @@ func (e *exportOptions) complete(cmd *cobra.Command) (err error) {
 			return err
 		}
 	}
-	if err := e.readKeys(e.encryptionConfig, export.KeysOfConfiguration); err != nil {
+	if err := e.readKeys(e.encryptionConfig, os.ReadFile, export.KeysOfConfiguration); err != nil {
 		return fmt.Errorf("--encryption-config: %w", err)
 	}
-	if err := e.readKeys(e.bundle, export.KeysOfBundle); err != nil {
+	if err := e.readKeys(offline.bundle, offline.readKeyFile, export.KeysOfBundle); err != nil {
 		return fmt.Errorf("--bundle: %w", err)
 	}
 	return nil
 }
 
-func (e *exportOptions) readKeys(path string, parse func([]byte) (export.Keyring, error)) error {
+func (e *exportOptions) readKeys(path string, read func(string) ([]byte, error), parse func([]byte) (export.Keyring, error)) error {
 	if path == "" {
 		return nil
 	}
-	data, err := os.ReadFile(path)
+	data, err := read(path)
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (e *exportOptions) readKeys(path string, parse func([]byte) (export.Keyring
 // keysOfCluster returns the keys in the secrets bundle of a TalosEtcdBackup's cluster. Other sources have none.
 func (o *options) keysOfCluster(ctx context.Context, b v1alpha1.Backup) (export.Keyring, error) {
 	talos, ok := b.(*v1alpha1.TalosEtcdBackup)
-	if !ok {
+	if !ok || isFromStore(b) {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)

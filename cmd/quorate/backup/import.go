@@ -41,6 +41,8 @@ store of an EtcdBackup. The snapshot is then read back and verified like any oth
 name is printed. Use that name in spec.etcd.restoreFrom, or with quorate restore etcd
 --snapshot. An imported snapshot is restored only by name, and is never deleted by Quorate.
 
+An ExternalEtcdBackup accepts a file too, for quorate backup save.
+
 The file may be compressed with gzip, or be the only file in a ZIP archive.
 
 The EtcdBackup's Etcd does not have to exist yet. You need permission to get the EtcdBackup
@@ -66,9 +68,9 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 	if err != nil {
 		return err
 	}
-	b, ok := found.(*v1alpha1.EtcdBackup)
+	b, ok := found.(v1alpha1.BackupWithIdentity)
 	if !ok {
-		return cli.UsageError(errors.New("a snapshot can be imported only into an EtcdBackup"))
+		return cli.UsageError(errors.New("a snapshot can be imported only into an EtcdBackup or an ExternalEtcdBackup"))
 	}
 	s, keys, err := o.open(cmd.Context(), b)
 	if err != nil {
@@ -92,15 +94,17 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 	}
 	now := o.now().UTC().Truncate(time.Second)
 	meta, err := stored.Taking{Store: s, Key: keys.Key, Inspector: o.inspector, Scratch: how.Scratch, Now: o.now}.Import(ctx, snapshot.Meta{
-		Name: snapshot.SnapshotName(now), Time: now, Namespace: namespace, Cluster: b.Spec.EtcdRef.Name, KeyFingerprint: keys.Key.Fingerprint(),
+		Name: snapshot.SnapshotName(now), Time: now, Namespace: namespace, Cluster: b.BackupSpec().ClusterRef.Name, KeyFingerprint: keys.Key.Fingerprint(),
 	}, file.Path)
 	if err != nil {
 		return fmt.Errorf("import %s: %w", path, progress.Explain(ctx, err))
 	}
 	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the snapshot to be listed")
-	if err := o.awaitListing(cmd.Context(), b, meta.Name); err != nil {
+	if err := o.awaitListing(cmd.Context(), b, meta.Name); err != nil && isExternal(b) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the snapshot is stored, but ExternalEtcdBackup %s does not list it yet: %v.\n", b.GetName(), err)
+	} else if err != nil {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the snapshot is stored, but EtcdBackup %s does not list it yet: %v. "+
-			"spec.etcd.restoreFrom can use it now. quorate restore etcd finds it after the controller's next listing, within 30 minutes.\n", b.Name, err)
+			"spec.etcd.restoreFrom can use it now. quorate restore etcd finds it after the controller's next listing, within 30 minutes.\n", b.GetName(), err)
 	}
 	if o.output != "table" {
 		return cli.PrintData(cmd.OutOrStdout(), proof{Snapshot: meta.Name, Good: true, Revision: meta.Revision, Keys: meta.Keys}, o.output)
@@ -111,12 +115,12 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 }
 
 // awaitListing has the controller list the store, and waits until the backup's status has a snapshot.
-func (o *options) awaitListing(ctx context.Context, b *v1alpha1.EtcdBackup, name string) error {
+func (o *options) awaitListing(ctx context.Context, b v1alpha1.Backup, name string) error {
 	if err := operate.ListAgain(b, o.now()).Send(ctx, o.client); err != nil {
 		return fmt.Errorf("request a listing: %w", err)
 	}
 	err := wait.PollUntilContextTimeout(ctx, lookEvery, listingPatience, true, func(context.Context) (bool, error) {
-		now, err := o.get(ctx, b.Namespace, "etcdbackup/"+b.Name)
+		now, err := o.get(ctx, b.GetNamespace(), operate.KindOf(b)+"/"+b.GetName())
 		return err == nil && slices.ContainsFunc(now.BackupStatus().OtherSnapshots, func(s v1alpha1.Snapshot) bool { return s.Name == name }), err
 	})
 	if wait.Interrupted(err) {

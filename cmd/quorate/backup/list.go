@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/listed"
 )
@@ -46,11 +49,7 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	if all && len(args) > 0 {
 		return cli.UsageError(fmt.Errorf("a backup name cannot be combined with --all-namespaces"))
 	}
-	namespace, err := o.connect()
-	if err != nil {
-		return err
-	}
-	backups, err := o.backups(cmd.Context(), namespace, args, all)
+	backups, namespace, err := o.backupsToList(cmd, args, all)
 	if err != nil {
 		return err
 	}
@@ -58,7 +57,7 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	for _, b := range backups {
 		tellAltered(cmd.ErrOrStderr(), b)
 		for _, e := range b.BackupStatus().EarlierEtcds {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s/%s: %s %s\n", b.GetNamespace(), b.GetName(), listed.DescribeEarlier(e), e.RestoreCommand)
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s/%s: %s %s\n", b.GetNamespace(), b.GetName(), describeEarlier(b, e), e.RestoreCommand)
 		}
 	}
 	recordings := recordingsOf(backups, o.now())
@@ -73,11 +72,11 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 		if all {
 			where = "any namespace."
 		}
-		fmt.Fprintln(cmd.ErrOrStderr(), "No EtcdBackup or TalosEtcdBackup found in "+where)
+		fmt.Fprintln(cmd.ErrOrStderr(), "No EtcdBackup, ExternalEtcdBackup or TalosEtcdBackup found in "+where)
 		return nil
 	}
 	if len(found) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe etcdbackups,talosetcdbackups")
+		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe etcdbackups,externaletcdbackups,talosetcdbackups")
 		return nil
 	}
 	if err := writeSnapshots(cmd.OutOrStdout(), found, o.now()); err != nil || len(recordings) == 0 {
@@ -85,6 +84,32 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	}
 	fmt.Fprintln(cmd.ErrOrStderr()) // Scripts read standard output as one table.
 	return writeRanges(cmd.ErrOrStderr(), cmd.ErrOrStderr(), recordings)
+}
+
+func (o *options) backupsToList(cmd *cobra.Command, args []string, all bool) (backups []v1alpha1.Backup, namespace string, err error) {
+	if o.offline.isSet() {
+		w := &workspace{options: o, stderr: cmd.ErrOrStderr()}
+		if err := w.connectToStore(cmd.Context()); err != nil {
+			return nil, "", err
+		}
+		return []v1alpha1.Backup{w.backup}, "", w.findEarlierHistories(cmd.Context())
+	}
+	if namespace, err = o.connect(); err == nil {
+		backups, err = o.backups(cmd.Context(), namespace, args, all)
+	}
+	return backups, namespace, err
+}
+
+func isExternal(b v1alpha1.Backup) bool {
+	return strings.HasPrefix(b.BackupSpec().ClusterRef.Name, v1alpha1.ExternalClusterPrefix)
+}
+
+// describeEarlier introduces e.RestoreCommand.
+func describeEarlier(b v1alpha1.Backup, e v1alpha1.EarlierEtcd) string {
+	if !isExternal(b) && !isFromStore(b) {
+		return listed.DescribeEarlier(e)
+	}
+	return fmt.Sprintf("The object store has an earlier history of this cluster, up to %s (revision %d). To save its last state, run:", conditions.Time(e.Time.Time), e.Revision)
 }
 
 // tellAltered prints the conditions that put the listed snapshots at risk.
@@ -95,6 +120,7 @@ func tellAltered(w io.Writer, b v1alpha1.Backup) {
 	for _, kind := range []string{
 		v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished,
 		v1alpha1.ConditionMergeFailed, v1alpha1.ConditionRetentionFailed, v1alpha1.ConditionSnapshotsExpiring,
+		v1alpha1.ConditionClusterReplaced, v1alpha1.ConditionCertificateExpiring, v1alpha1.ConditionEndpointsOutdated,
 	} {
 		if c := meta.FindStatusCondition(b.BackupStatus().Conditions, kind); c != nil && c.Status == metav1.ConditionTrue {
 			fmt.Fprintf(w, "%s/%s: %s\n", b.GetNamespace(), b.GetName(), c.Message)
@@ -116,8 +142,9 @@ func (o *options) backups(ctx context.Context, namespace string, args []string, 
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
 	var (
-		talos v1alpha1.TalosEtcdBackupList
-		etcd  v1alpha1.EtcdBackupList
+		talos    v1alpha1.TalosEtcdBackupList
+		etcd     v1alpha1.EtcdBackupList
+		external v1alpha1.ExternalEtcdBackupList
 	)
 	if err := o.client.List(ctx, &talos, client.InNamespace(namespace)); err != nil {
 		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", operate.WithOutageAdvice(err))
@@ -125,7 +152,10 @@ func (o *options) backups(ctx context.Context, namespace string, args []string, 
 	if err := o.client.List(ctx, &etcd, client.InNamespace(namespace)); err != nil && !operate.IsKindUnavailable(err) {
 		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
 	}
-	return append(operate.Backups(talos.Items), operate.Backups(etcd.Items)...), nil
+	if err := o.client.List(ctx, &external, client.InNamespace(namespace)); err != nil && !operate.IsKindUnavailable(err) {
+		return nil, fmt.Errorf("list the ExternalEtcdBackups: %w", err)
+	}
+	return slices.Concat(operate.Backups(talos.Items), operate.Backups(etcd.Items), operate.Backups(external.Items)), nil
 }
 
 func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error {
@@ -145,7 +175,9 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 		case s.FirstPart:
 			undoOf += " (first part of a safety snapshot)"
 		}
-		if s.OfEarlierEtcd {
+		if s.OfEarlierEtcd && strings.HasPrefix(s.Cluster, v1alpha1.ExternalClusterPrefix) {
+			undoOf += " (of an earlier history)"
+		} else if s.OfEarlierEtcd {
 			undoOf += " (of an earlier Etcd)"
 		}
 		if s.InParts {

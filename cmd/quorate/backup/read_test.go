@@ -439,7 +439,7 @@ func TestRevisionOfTwoEtcdsIsReadFromTheNewest(t *testing.T) {
 	check(t, err)
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop"}}
 	b.Spec.EtcdRef.Name, b.Status.Snapshots = "orders", []v1alpha1.Snapshot{{Name: threeOClock}}
-	w := &workspace{backup: b, store: objects, keys: backup.Keys{Key: sample.Key("orders")}}
+	w := &workspace{stderr: &bytes.Buffer{}, backup: b, store: objects, keys: backup.Keys{Key: sample.Key("orders")}}
 	for name, id := range map[string]string{twoOClock: "e1", threeOClock: "e2"} {
 		at, _ := snapshot.ParseName(name)
 		sample.Put(t, objects, w.keys.Key, snapshot.Meta{Name: name, Time: at, Namespace: "shop", Cluster: "orders", EtcdUID: id, EtcdClusterID: id, OldestRevision: 1})

@@ -37,8 +37,8 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 	var covered changes.Coverage
 	var err error
 	listErr := archive.UseIndex(listing, func(index *changes.Index) error {
-		for _, problem := range index.Problems() {
-			fmt.Fprintf(w.stderr, "Warning: %s.\n", problem.Message)
+		if !isFromStore(w.backup) { // connectToStore has reported them.
+			warnOfProblems(w.stderr, index)
 		}
 		covered, err = archive.Search(ctx, index, search)
 		return nil
@@ -50,6 +50,12 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 		err = errNoSnapshot
 	}
 	return covered, err
+}
+
+func warnOfProblems(w io.Writer, index *changes.Index) {
+	for _, problem := range index.Problems() {
+		fmt.Fprintf(w, "Warning: %s.\n", problem.Message)
+	}
 }
 
 // defaultPeriod keeps a search from downloading every snapshot of a long retention.
@@ -93,7 +99,7 @@ func describeCoverage(w io.Writer, c changes.Coverage, b v1alpha1.Backup, reache
 		fmt.Fprintf(w, " (%s)", conditions.Time(c.Time))
 	}
 	fmt.Fprint(w, ".")
-	if reachesEnd {
+	if reachesEnd && !isFromStore(b) {
 		fmt.Fprint(w, " To include later changes, first run: "+shell.Command("quorate", "backup", "now", b.GetName(), "-n", b.GetNamespace()))
 	}
 	fmt.Fprintln(w)

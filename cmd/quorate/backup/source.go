@@ -199,6 +199,9 @@ func (o *options) inWorkspace(cmd *cobra.Command, scratch string, use func(conte
 	ctx, stop := withHangups(cmd.Context())
 	defer stop()
 	dir, remove, err := disk.TempDir(cmp.Or(scratch, os.TempDir()), "quorate-read-")
+	if err != nil && cmd.Flag("scratch") == nil {
+		return fmt.Errorf("write to directory %s: %w", scratch, err)
+	}
 	if err != nil {
 		return fmt.Errorf("create a temporary directory: %w; choose another with --scratch", err)
 	}
@@ -274,6 +277,9 @@ func (w *workspace) connectTo(ctx context.Context, name string) error {
 	if w.store != nil {
 		return nil
 	}
+	if w.offline.isSet() {
+		return w.connectToStore(ctx)
+	}
 	namespace, err := w.connect()
 	if err != nil {
 		return err
@@ -313,9 +319,7 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	if f.path = w.paths[what]; f.path == "" {
 		fmt.Fprintf(w.stderr, "Reading %s.\n", what)
 	}
-	if recorded, _ := listed.Of(w.backup).NewestRange(); target == nil && s.snapshot == "" && recorded.ToRevision > p.Base.Revision {
-		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", p.Base.Revision, recorded.ToRevision, s.flagPrefix)
-	}
+	w.suggestLatest(s, p.Base)
 	if f.path != "" {
 		return nil
 	}
@@ -325,6 +329,13 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	}
 	f.path, w.paths[what], w.files = path, path, append(w.files, erase)
 	return nil
+}
+
+// suggestLatest says so if the default snapshot is not the newest state.
+func (w *workspace) suggestLatest(s source, m snapshot.Meta) {
+	if recorded, _ := listed.Of(w.backup).NewestRange(); s.isAtEnd() && s.snapshot == "" && recorded.ToRevision > m.Revision {
+		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", m.Revision, recorded.ToRevision, s.flagPrefix)
+	}
 }
 
 func (w *workspace) download(ctx context.Context, p changes.Point) (path string, erase func() error, err error) {
@@ -341,6 +352,9 @@ func (w *workspace) download(ctx context.Context, p changes.Point) (path string,
 func (w *workspace) archive() changes.Archive {
 	a := changes.ArchiveOf(w.backup, w.store, w.keys.Key, w.keys.ClusterID)
 	a.Scratch, a.AllowUndo = w.dir, true
+	if isFromStore(w.backup) { // Its status knows nothing that the store does not.
+		a.Recorded = changes.Recorded{}
+	}
 	return a
 }
 
@@ -369,9 +383,17 @@ func (w *workspace) resolve(ctx context.Context, target v1alpha1.RestoreTarget) 
 	if !errors.Is(refusal, changes.ErrTarget) || len(snapshots) == 0 {
 		return p, refusal
 	}
-	if found, err := archive.Named(ctx, snapshots[0].Name); err == nil && found.Base.EtcdUID != "" {
-		archive.Owner.EtcdUID = found.Base.EtcdUID
-		return archive.Resolve(ctx, target)
+	newest, err := archive.Named(ctx, snapshots[0].Name)
+	if err != nil || newest.Base.EtcdUID == "" {
+		return p, refusal
 	}
-	return p, refusal
+	archive.Owner.EtcdUID = newest.Base.EtcdUID
+	p, err = archive.Resolve(ctx, target)
+	if errors.Is(err, changes.ErrTarget) { // Only the first refusal describes every history.
+		return p, refusal
+	}
+	if err == nil && target.Revision > 0 {
+		fmt.Fprintf(w.stderr, "Warning: several clusters of this name had revision %d. Using the newest; for an earlier one, name one of its snapshots.\n", target.Revision)
+	}
+	return p, err
 }

@@ -75,25 +75,15 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 	if v.all && len(args) > 1 {
 		return cli.UsageError(errors.New("a snapshot name cannot be combined with --all"))
 	}
-	namespace, err := o.connect()
+	ctx, w := cmd.Context(), &workspace{options: o, stderr: cmd.ErrOrStderr()}
+	if err := w.connectTo(ctx, args[0]); err != nil {
+		return err
+	}
+	entries, err := chosen(ctx, w.store, w.backup, w.keys, args[1:], v.all)
 	if err != nil {
 		return err
 	}
-	ctx := cmd.Context()
-	b, err := o.get(ctx, namespace, args[0])
-	if err != nil {
-		return err
-	}
-	s, keys, err := o.open(ctx, b)
-	if err != nil {
-		return err
-	}
-	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the object store")
-	entries, err := chosen(ctx, s, b, keys, args[1:], v.all)
-	if err != nil {
-		return err
-	}
-	archive, proofs := changes.ArchiveOf(b, s, keys.Key, keys.ClusterID), []proof{}
+	archive, proofs := w.archive(), []proof{}
 	archive.Scratch = v.scratch
 	for _, e := range entries {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Reading %s, %d bytes.\n", e.Name, e.Size)
@@ -116,7 +106,7 @@ func (o *options) open(ctx context.Context, b v1alpha1.Backup) (store.Store, bac
 	if err != nil {
 		return nil, backup.Keys{}, err
 	}
-	if b, ok := b.(*v1alpha1.EtcdBackup); ok {
+	if b, ok := b.(v1alpha1.BackupWithIdentity); ok {
 		s, err := store.Personal.FromBackup(ctx, o.client, b)
 		return s, keys, err
 	}
@@ -145,6 +135,9 @@ func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.K
 		return seen.Whole[:1], nil
 	}
 	i := slices.IndexFunc(listed, func(e backup.Entry) bool { return e.Name == names[0] })
+	if i < 0 && isFromStore(b) {
+		return nil, fmt.Errorf("%w named %s; --store replaces the argument BACKUP, and quorate backup list with the same flags lists the snapshots", errNoSnapshot, names[0])
+	}
 	if i < 0 {
 		return nil, fmt.Errorf("%w named %s; to list the snapshots, run: %s", errNoSnapshot, names[0], shell.Command("quorate", "backup", "list", b.GetName()))
 	}

@@ -32,13 +32,30 @@ func (a Archive) Build(ctx context.Context, p Point) (File, error) {
 	if err != nil || p.IsSnapshot() {
 		return f, err
 	}
+	if f, err = a.withLeases(ctx, p, f); err != nil {
+		return File{}, err
+	}
+	return a.shrink(ctx, f, p.Base.PlainSize)
+}
+
+// BuildWithHistory is like Build, but keeps every revision from the base's oldest on.
+func (a Archive) BuildWithHistory(ctx context.Context, p Point) (File, error) {
+	f, err := a.buildHistory(ctx, p)
+	if err != nil || p.Parts != nil {
+		return f, err
+	}
+	return a.withLeases(ctx, p, f)
+}
+
+// withLeases looks for the lifetimes of leases that a replay lacked. After a failure, the file is erased.
+func (a Archive) withLeases(ctx context.Context, p Point, f File) (_ File, err error) {
 	if f.UnknownLeases > 0 && !p.isAtBase() { // The record of a safety snapshot has every lease that existed.
 		f.Inspection, err = a.completeLeases(ctx, p, f)
 		if err != nil {
 			return File{}, errors.Join(err, f.Erase())
 		}
 	}
-	return a.shrink(ctx, f, p.Base.PlainSize)
+	return f, nil
 }
 
 // buildHistory makes a snapshot for reading, with every revision from the base's oldest to the point's.

@@ -1,9 +1,28 @@
 package stored
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 )
+
+// Listed returns a snapshot's entry for a backup's status, as far as the metadata determines it.
+func Listed(m snapshot.Meta) v1alpha1.Snapshot {
+	kind := m.Kind()
+	s := v1alpha1.Snapshot{
+		Name: m.Name, Time: metav1.NewTime(m.Time), Size: m.Size, Revision: m.Revision, OldestRevision: m.OldestRevision, UndoOf: m.UndoOf, InParts: m.InParts,
+		WithoutQuorum: m.WithoutQuorum(), DataDisputed: m.DataDisputed, Signed: m.Signature != "", AuthenticationEnabled: m.AuthEnabled,
+		Additional: kind == snapshot.KindRecordingBase, Imported: kind == snapshot.KindImported, FirstPart: kind == snapshot.KindFirstPart,
+	}
+	if m.Derived != nil {
+		s.DerivedFrom = m.Derived.From
+	}
+	if m.Verified != nil {
+		s.Verified = new(metav1.NewTime(m.Verified.At))
+	}
+	return s
+}
 
 // KindOf returns the kind of a snapshot in a backup's status.
 func KindOf(s v1alpha1.Snapshot) snapshot.Kind {

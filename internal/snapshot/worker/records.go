@@ -92,7 +92,7 @@ func writeRecords(b *bolt.Bucket, q snapshot.Query, found *sorter, out io.Writer
 			return err
 		}
 		superseded := bytes.Equal(r.Key, last)
-		if last = append(last[:0], r.Key...); !q.History && (superseded || r.Deleted) {
+		if last = append(last[:0], r.Key...); !q.History && !q.AllVersions && (superseded || r.Deleted) {
 			return nil
 		}
 		if q.KeysOnly || q.Digests || r.Size == 0 {

@@ -1,0 +1,326 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/reconcilers/backup"
+)
+
+const saveHelp = `Write a snapshot, a time or a revision as an ordinary snapshot file, and print the etcdutl
+command that restores it on each member. Without SNAPSHOT, --time, --revision or --latest,
+the newest snapshot is saved. The command changes no cluster.
+
+The file's revision is raised above all that the object store has, and is marked as compacted,
+so that no client sees the revision go back. Alarms and a downgrade are cleared. --raw does
+none of this, and keeps the history.
+
+The file is not encrypted, and only you can read it. Temporary files are written beside it,
+so its directory needs room for two copies. You need the same access as for quorate backup keys.`
+
+type saveOptions struct {
+	source
+	path, dataDir  string
+	raw, overwrite bool
+}
+
+// saved is the result of save.
+type saved struct {
+	File     string `json:"file"`
+	Snapshot string `json:"snapshot"`
+	// Revision is the file's, and DataRevision is the one at which the cluster had this data.
+	Revision     int64           `json:"revision"`
+	DataRevision int64           `json:"dataRevision"`
+	Commands     []memberCommand `json:"commands"`
+}
+
+type memberCommand struct {
+	Member  string `json:"member,omitempty"`
+	Command string `json:"command"`
+}
+
+func newSaveCommand(o *options) *cobra.Command {
+	var s saveOptions
+	cmd := &cobra.Command{
+		Use:   "save BACKUP [SNAPSHOT] --output-file FILE",
+		Short: "Write a snapshot file that etcdutl can restore",
+		Long:  saveHelp,
+		Example: `  quorate backup save hourly -n shop --time 2030-01-02T15:04:05Z --output-file etcd.db
+  quorate backup save --store s3://backups/prod --identity identity.txt --latest --output-file etcd.db`,
+		Args: cli.UsageArgs(cobra.RangeArgs(1, 2)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(s.setArgs(args), s.checkFlags(cmd), s.checkPath()); err != nil {
+				return err
+			}
+			// The workspace is on the file's own file system, so that the complete file appears at once.
+			return o.inWorkspace(cmd, filepath.Dir(s.path), func(ctx context.Context, w *workspace) error {
+				ctx, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
+				defer cancel()
+				result, err := w.save(ctx, s)
+				if err != nil {
+					return progress.Explain(ctx, err)
+				}
+				return result.print(cmd.OutOrStdout(), o.output)
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&s.path, "output-file", "", "Path of the snapshot file to write. Required.")
+	flags.BoolVar(&s.overwrite, "overwrite", false, "Replace the file if it exists.")
+	flags.BoolVar(&s.raw, "raw", false, "Write the snapshot unchanged, with its revision, history and alarms.")
+	flags.StringVar(&s.dataDir, "data-dir", "", "Data directory in the printed etcdutl commands. Defaults to MEMBER.etcd.")
+	flags.StringVar(&s.snapshot, "snapshot", "", "The same as the argument SNAPSHOT.")
+	s.addTargetFlags(cmd, "", "Save")
+	o.addFlags(cmd)
+	return cmd
+}
+
+// checkFlags keeps an unset variable in a script from selecting the newest snapshot.
+func (s saveOptions) checkFlags(cmd *cobra.Command) error {
+	switch flags := cmd.Flags(); {
+	case s.path == "" || s.path == "-":
+		return cli.UsageError(errors.New("--output-file is required: pass the path of the snapshot file to write"))
+	case flags.Changed("revision") && s.revision == 0:
+		return cli.UsageError(errors.New("--revision must be at least 1"))
+	case flags.Changed("snapshot") && s.snapshot == "", slices.Contains(flags.Args(), ""):
+		return cli.UsageError(errors.New("the name of the backup or the snapshot is empty"))
+	}
+	return nil
+}
+
+func (s saveOptions) checkPath() error {
+	switch info, err := os.Lstat(s.path); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%s exists and is not a regular file; choose another --output-file", s.path)
+	case !s.overwrite:
+		return fmt.Errorf("%s already exists; choose another --output-file, or pass --overwrite", s.path)
+	}
+	return nil
+}
+
+func (w *workspace) save(ctx context.Context, s saveOptions) (saved, error) {
+	p, err := w.chooseToSave(ctx, s.source)
+	if err != nil {
+		return saved{}, err
+	}
+	floor, err := w.archive().RevisionFloor(ctx)
+	if err != nil {
+		return saved{}, fmt.Errorf("find the highest revision in the object store: %w", err)
+	}
+	raised := max(floor, changes.ListedFloor(w.backup.BackupStatus()), p.Revision) + snapshot.RevisionBump
+	fmt.Fprintf(w.stderr, "Saving %s.\n", p)
+	w.suggestLatest(s.source, p.Base)
+	screen.Waiting(w.stderr, "Waiting for the snapshot to be written")
+	f, err := w.buildToSave(ctx, p, s.raw)
+	if err != nil {
+		return saved{}, err
+	}
+	w.files = append(w.files, f.Erase)
+	result := saved{File: s.path, Snapshot: p.Base.Name, Revision: p.Revision, DataRevision: p.Revision, Commands: s.restoreCommands(f.Inspection, raised)}
+	path := f.Path
+	if !s.raw {
+		path, result.Revision = filepath.Join(w.dir, "raised.db"), raised
+		if _, err := w.worker.Reseal(ctx, f.Path, path, raised-f.Revision); err != nil {
+			return saved{}, err
+		}
+	}
+	if err := s.publish(path); err != nil {
+		return saved{}, err
+	}
+	for _, warning := range saveWarnings(p, f.Inspection) {
+		fmt.Fprintln(w.stderr, "Warning:", warning)
+	}
+	fmt.Fprintf(w.stderr, "Wrote %s at revision %d. The file is not encrypted.\n", s.path, result.Revision)
+	return result, nil
+}
+
+// chooseToSave is stricter than choose, because the file is meant to replace a cluster's data.
+func (w *workspace) chooseToSave(ctx context.Context, s source) (p changes.Point, _ error) {
+	target, err := s.target(w.now())
+	if err == nil {
+		err = w.connectTo(ctx, s.backup)
+	}
+	if err != nil {
+		return p, err
+	}
+	if target == nil && s.snapshot == "" {
+		p.Base, err = w.defaultSnapshot(ctx)
+	} else {
+		p, err = w.choose(ctx, s.snapshot, target)
+	}
+	if target == nil {
+		p = changes.PointOf(p.Base)
+	}
+	if err != nil || s.snapshot != "" || target != nil && !target.Latest {
+		return p, err
+	}
+	return p, w.checkNewest(ctx, p)
+}
+
+func (w *workspace) defaultSnapshot(ctx context.Context) (snapshot.Meta, error) {
+	entries, err := chosen(ctx, w.store, w.backup, w.keys, nil, true)
+	if err != nil {
+		return snapshot.Meta{}, err
+	}
+	i := slices.IndexFunc(entries, func(e backup.Entry) bool { return e.Kind().MayBeDefault() })
+	if i < 0 {
+		return snapshot.Meta{}, fmt.Errorf("the store has only snapshots that have to be named, such as %s", entries[0].Name)
+	}
+	return entries[i].Meta, nil
+}
+
+// checkNewest refuses what a restore would not choose by itself, in terms of this command's flags.
+func (w *workspace) checkNewest(ctx context.Context, p changes.Point) error {
+	latest := v1alpha1.RestoreTarget{Latest: true}
+	if p.CheckUndo(latest, 0) != nil {
+		return fmt.Errorf("the latest state is a safety snapshot, which has the data from before restore %s. To save it, replace --latest with --snapshot %s", p.Base.UndoOf, p.Base.Name)
+	}
+	err := w.archive().CheckSuccessor(ctx, p, latest)
+	if e, is := errors.AsType[*changes.SuccessorError](err); is {
+		return fmt.Errorf("the newest state is of a cluster that did not start with the data of its predecessor. "+
+			"For the predecessor's data, use --snapshot %s --revision %d. For the newest state, use --snapshot %s --revision %d", e.EarlierSnapshot, e.EarlierRevision, e.Snapshot, e.Revision)
+	}
+	return err
+}
+
+func (w *workspace) buildToSave(ctx context.Context, p changes.Point, raw bool) (f changes.File, _ error) {
+	archive := w.archive()
+	if !raw {
+		return archive.Build(ctx, p)
+	}
+	if !p.IsSnapshot() {
+		return archive.BuildWithHistory(ctx, p)
+	}
+	// The checksum shows that this is the file which the metadata describes, so it need not be read again.
+	named, err := archive.Named(ctx, p.Base.Name) // A listing drops the members.
+	if err != nil {
+		return f, err
+	}
+	f.Inspection = snapshot.Inspection{Revision: p.Revision, Compacted: p.Base.OldestRevision, Members: named.Base.Members}
+	f.Path, f.Erase, err = snapshot.SpillEditable(ctx, w.dir, p.Base.PlainSize, func(file io.Writer) error {
+		return stored.WriteDescribed(ctx, w.store, w.keys.Key, p.Base, file)
+	})
+	return f, err
+}
+
+// publish gives a complete file its name, once the file is on disk.
+func (s saveOptions) publish(path string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err == nil {
+		err = errors.Join(file.Sync(), file.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", s.path, err)
+	}
+	// A link never replaces a file that has appeared meanwhile, but not every file system has links.
+	if os.Link(path, s.path) == nil {
+		return disk.SyncFolder(filepath.Dir(s.path))
+	}
+	if err := s.checkPath(); err != nil {
+		return err
+	}
+	return disk.Replace(path, s.path)
+}
+
+func saveWarnings(p changes.Point, found snapshot.Inspection) []string {
+	all := p.Warnings()
+	if p.Base.Signature == "" && !p.Base.InParts {
+		all = append(all, snapshot.UnsignedWarning)
+	}
+	if p.Base.WithoutQuorum() {
+		all = append(all, "The snapshot was taken without quorum, and may lack the latest writes.")
+	}
+	if p.Base.DataDisputed {
+		all = append(all, "The members had different data when the snapshot was taken, so its data may be wrong.")
+	}
+	if found.UnknownLeases > 0 {
+		all = append(all, fmt.Sprintf("The lifetime of %d of the leases is unknown, and was set to %d seconds.", found.UnknownLeases, found.UnknownLeaseTTL))
+	}
+	return all
+}
+
+// restoreCommands returns a command for each voter of a snapshot. The new cluster starts at raised or above.
+func (s saveOptions) restoreCommands(found snapshot.Inspection, raised int64) (all []memberCommand) {
+	path := s.path
+	if strings.HasPrefix(path, "-") {
+		path = "./" + path
+	}
+	// A new token gives a new cluster ID, which keeps out members with other data.
+	shared := []string{"--initial-cluster-token", fmt.Sprintf("quorate-%d-%d", found.Revision, raised)}
+	if s.raw {
+		bump := raised - found.Revision
+		if found.Compacted >= found.Revision { // etcdutl counts from the last record, which the compaction may have removed.
+			bump = raised
+		}
+		shared = append(shared, "--bump-revision", fmt.Sprint(bump), "--mark-compacted")
+	}
+	command := func(name string, flags ...string) string {
+		return shell.Command(slices.Concat([]string{"etcdutl", "snapshot", "restore", path, "--data-dir", cmp.Or(s.dataDir, name+".etcd")}, flags, shared)...)
+	}
+	voters, cluster := initialCluster(found.Members)
+	if len(voters) == 0 {
+		return []memberCommand{{Command: command("default")}}
+	}
+	for _, m := range voters {
+		all = append(all, memberCommand{m.Name, command(m.Name, "--name", m.Name, "--initial-advertise-peer-urls", strings.Join(m.PeerURLs, ","), "--initial-cluster", cluster)})
+	}
+	return all
+}
+
+// initialCluster leaves out learners, and members that never started and therefore have no name.
+func initialCluster(members []snapshot.Member) (voters []snapshot.Member, flag string) {
+	var peers []string
+	for _, m := range members {
+		if m.Learner || m.Name == "" {
+			continue
+		}
+		// etcdutl would take two members of one name for a single member.
+		if slices.ContainsFunc(voters, func(other snapshot.Member) bool { return other.Name == m.Name }) {
+			m.Name += "-" + m.ID
+		}
+		voters = append(voters, m)
+		for _, url := range m.PeerURLs {
+			peers = append(peers, m.Name+"="+url)
+		}
+	}
+	return voters, strings.Join(peers, ",")
+}
+
+func (s saved) print(w io.Writer, output string) error {
+	if output != "table" {
+		return cli.PrintData(w, s, output)
+	}
+	text := "# The snapshot lists no members, so this command restores a single member on localhost.\n"
+	if s.Commands[0].Member != "" {
+		text = "# Stop all members, run each command on its member with this same file, and start etcd on the new data directories.\n" +
+			"# The members are those of " + s.Snapshot + ". If they have changed since, edit the commands.\n"
+	}
+	for _, c := range s.Commands {
+		text += c.Command + "\n"
+	}
+	_, err := io.WriteString(w, text)
+	return outputError(err)
+}
