@@ -61,7 +61,7 @@ func newBackupCommandOf(o *options) *cobra.Command {
 	}
 	cmd.AddCommand(newNowCommand(o), newImportCommand(o))
 	for _, newReader := range []func(*options) *cobra.Command{
-		newListCommand, newVerifyCommand, newKeysCommand, newGetCommand, newHistoryCommand, newDiffCommand, newExportCommand, newSaveCommand,
+		newListCommand, newVerifyCommand, newKeysCommand, newGetCommand, newHistoryCommand, newDiffCommand, newExportCommand, newSaveCommand, newUsageCommand,
 	} {
 		cmd.AddCommand(o.offline.extend(newReader(o)))
 	}

@@ -5,6 +5,9 @@ import "strings"
 // Registry is where the API server keeps its objects in etcd.
 const Registry = "/registry/"
 
+// OpenShiftPrefixes take the place of Registry in OpenShift, which has an API server for its own kinds.
+var OpenShiftPrefixes = []string{"/kubernetes.io/", "/openshift.io/"}
+
 // Object is what a key of the API server stands for.
 type Object struct{ Kind, Namespace, Name string }
 

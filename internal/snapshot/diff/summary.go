@@ -2,7 +2,6 @@ package diff
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -54,7 +53,7 @@ type Summarizer struct {
 	Prefix string
 
 	total  Counts
-	groups map[group]Counts
+	groups tally[Counts]
 }
 
 // group is a Group without its counts. Its prefix is parent followed by child.
@@ -63,15 +62,59 @@ type group struct{ parent, child, namespace, kind string }
 // folders finds the first two parts of a key that end in a slash or a colon.
 var folders = regexp.MustCompile(`^(/?[^/:]{0,64}[/:])?([^/:]{1,64}[/:])?`)
 
-func (s *Summarizer) groupOf(key string) group {
+// groupOf groups a key by what follows prefix, unless the key is that of an object.
+func groupOf(key, prefix string) group {
 	if o, ok := ParseKey(key); ok && len(key) <= maxObjectKey {
 		return group{namespace: o.Namespace, kind: o.Kind}
 	}
-	parts := folders.FindStringSubmatch(strings.TrimPrefix(key, s.Prefix))
-	if s.Prefix != "" {
+	parts := folders.FindStringSubmatch(strings.TrimPrefix(key, prefix))
+	if prefix != "" {
 		return group{child: strings.Clone(parts[1])}
 	}
 	return group{parent: strings.Clone(parts[1]), child: strings.Clone(parts[2])}
+}
+
+func (g group) prefixAfter(prefix string) string {
+	if g.kind != "" {
+		return ""
+	}
+	return prefix + g.parent + g.child
+}
+
+// tally has the sums of at most maxCounted groups.
+type tally[T interface{ plus(T) T }] map[group]T
+
+// isCrowded reports whether a group is too fine for the room that is left.
+func (t tally[T]) isCrowded(g group) bool {
+	_, known := t[g]
+	return !known && len(t) >= maxCounted/2
+}
+
+func (t tally[T]) add(g group, more T) {
+	if t.isCrowded(g) {
+		g.child = ""
+	}
+	if sum, known := t[g]; known || len(t) < maxCounted {
+		t[g] = sum.plus(more)
+	}
+}
+
+// folded counts prefixes with too many siblings as their parent.
+func (t tally[T]) folded() tally[T] {
+	children := map[string]int{}
+	for g := range t {
+		if g.child != "" {
+			children[g.parent]++
+		}
+	}
+	folded := tally[T]{}
+	for g, sum := range t {
+		if children[g.parent] > maxSiblings {
+			g.child = ""
+		}
+		folded[g] = folded[g].plus(sum)
+	}
+	return folded
 }
 
 // Add counts a change.
@@ -86,37 +129,18 @@ func (s *Summarizer) Add(c Change) {
 		one.Added = 1
 	}
 	if s.total = s.total.plus(one); s.groups == nil {
-		s.groups = map[group]Counts{}
+		s.groups = tally[Counts]{}
 	}
-	g := s.groupOf(c.Key)
-	if _, known := s.groups[g]; !known && len(s.groups) >= maxCounted/2 {
-		g.child = ""
-	}
-	if counts, known := s.groups[g]; known || len(s.groups) < maxCounted {
-		s.groups[g] = counts.plus(one)
-	}
+	s.groups.add(groupOf(c.Key, s.Prefix), one)
 }
 
 // Summary returns what was counted.
 func (s *Summarizer) Summary() Summary {
-	children := map[string]int{}
-	for g := range s.groups {
-		if g.child != "" {
-			children[g.parent]++
-		}
+	var all []Group
+	for g, counts := range s.groups.folded() {
+		all = append(all, Group{Prefix: g.prefixAfter(s.Prefix), Namespace: g.namespace, Kind: g.kind, Counts: counts})
 	}
-	folded := map[group]Group{}
-	for g, counts := range s.groups {
-		if children[g.parent] > maxSiblings {
-			g.child = ""
-		}
-		listed := Group{Namespace: g.namespace, Kind: g.kind, Counts: folded[g].plus(counts)}
-		if g.kind == "" {
-			listed.Prefix = s.Prefix + g.parent + g.child
-		}
-		folded[g] = listed
-	}
-	all := slices.SortedFunc(maps.Values(folded), func(a, b Group) int {
+	slices.SortFunc(all, func(a, b Group) int {
 		return cmp.Or(cmp.Compare(b.Deleted, a.Deleted), cmp.Compare(b.Sum(), a.Sum()),
 			cmp.Compare(a.Prefix, b.Prefix), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind))
 	})
