@@ -77,7 +77,7 @@ func newExportCommand(o *options) *cobra.Command {
 	flags.StringVarP(&e.selector, "selector", "l", "", "Export the objects that match this label selector.")
 	flags.StringVar(&e.encryptionConfig, "encryption-config", "", "File with the API server's EncryptionConfiguration.")
 	flags.StringVar(&o.offline.bundle, "bundle", "", "File with the Talos secrets bundle, from talosctl gen secrets.")
-	flags.StringVar(&e.Prefix, "etcd-prefix", export.DefaultPrefix, "The API server's --etcd-prefix.")
+	flags.StringVar(&e.Prefix, "etcd-prefix", export.DefaultPrefix, "The API server's --etcd-prefix. OpenShift's two prefixes are found without it, and are read together.")
 	for _, c := range categories {
 		flags.Bool("include-"+string(c.Category), false, c.help)
 	}
@@ -198,6 +198,9 @@ func reportExport(w io.Writer, r *export.Result) error {
 		if total > 0 {
 			fmt.Fprintf(w, "Left out %s%s; see --include-%s.\n", format.Count(total, c.one, c.many), details, c.Category)
 		}
+	}
+	if r.Outside > 0 {
+		fmt.Fprintf(w, "Skipped %s outside %s; see quorate backup usage and --etcd-prefix.\n", format.Count(r.Outside, "key", "keys"), strings.Join(r.Prefixes, " and "))
 	}
 	if len(r.Unmatched) > 0 {
 		fmt.Fprintf(w, "Warning: the selection has no object for %s.\n", strings.Join(r.Unmatched, ", "))

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/storage/value/encrypt/secretbox"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -60,4 +61,21 @@ func TestExport(t *testing.T) {
 	w.gives(2, "", "--from-namespace has an empty value\n", "export", "hourly", "--from-namespace", "")
 	w.gives(2, "", "--selector has an empty value\n", "export", "hourly", "-l", "")
 	w.gives(2, "", "--encryption-config: not a valid EncryptionConfiguration in YAML or JSON\n", "export", "hourly", "--encryption-config", "a.db")
+}
+
+func TestExportOfOpenShift(t *testing.T) {
+	route, err := (&runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: "route.openshift.io/v1", Kind: "Route"}}).Marshal()
+	check(t, err)
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": func(kv mvcc.KV) {
+		putKey(kv, "/kubernetes.io/namespaces/kube-system", `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "kube-system"}}`)
+		putKey(kv, "/openshift.io/routes/shop/json", `{"apiVersion": "route.openshift.io/v1", "kind": "Route", "metadata": {"name": "json"}}`)
+		putKey(kv, "/openshift.io/routes/shop/protobuf", "k8s\x00"+string(route))
+		for _, key := range []string{"compact_rev_key", "/calico/a", "b"} {
+			putKey(kv, key, "1")
+		}
+	}})
+	for _, flags := range []string{"", "--etcd-prefix /kubernetes.io", "--etcd-prefix openshift.io", "--kind ns,Route"} {
+		w.says(1, "export --file a.db "+flags, "kind: Namespace", "kind: Route", "Skipped 2 keys outside /kubernetes.io/ and /openshift.io/;",
+			"does not know the kind Route of route.openshift.io/v1:\n  routes shop/protobuf")
+	}
 }

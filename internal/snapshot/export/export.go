@@ -13,17 +13,23 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/quorate/quorate/internal/snapshot/diff"
 )
 
 // DefaultPrefix is the default of the API server's --etcd-prefix.
 const DefaultPrefix = "/registry"
+
+// compactionKey is where every API server notes its compactions, whatever its prefix.
+const compactionKey = "compact_rev_key"
 
 // Snapshot calls visit for each key that begins with prefix.
 type Snapshot func(prefix string, visit func(key string, value []byte)) error
 
 // Options say what to export. The zero value selects all objects, and decrypts nothing.
 type Options struct {
-	// Prefix is the API server's --etcd-prefix. Empty means DefaultPrefix.
+	// Prefix is the API server's --etcd-prefix. Empty means DefaultPrefix, or else OpenShift's prefixes.
+	// One of those selects both.
 	Prefix string
 	Keys   Keyring
 	// An object is selected if it matches the Selector, and one value of each list that is not empty.
@@ -42,6 +48,9 @@ type Result struct {
 	Warnings, Failures map[string][]string
 	// Unmatched has the namespaces, kinds and names of the Options that selected nothing.
 	Unmatched []string
+	// Prefixes are those that were read, and Outside counts the keys under none of them.
+	Prefixes []string
+	Outside  int
 }
 
 type manifest struct {
@@ -74,8 +83,23 @@ type exporter struct {
 // only the selected objects in memory.
 func Export(read Snapshot, options Options) (*Result, error) {
 	prefix := strings.TrimSuffix(path.Join("/", cmp.Or(options.Prefix, DefaultPrefix)), "/") + "/"
+	prefixes := []string{prefix}
+	if slices.Contains(diff.OpenShiftPrefixes, prefix) {
+		prefixes = diff.OpenShiftPrefixes
+	}
+	result, err := exportFrom(read, options, prefixes)
+	if wrong, is := errors.AsType[*prefixError](err); is && prefix == DefaultPrefix+"/" && wrong.better+"/" == diff.OpenShiftPrefixes[0] {
+		return exportFrom(read, options, diff.OpenShiftPrefixes)
+	}
+	return result, err
+}
+
+// exportFrom expects Kubernetes' own objects under the first prefix.
+func exportFrom(read Snapshot, options Options, prefixes []string) (*Result, error) {
+	prefix := prefixes[0]
 	e := &exporter{Options: options, api: newAPI(), selection: newSelection(options), Result: &Result{
-		Omitted: map[Category]map[string]int{}, Warnings: map[string][]string{}, Failures: map[string][]string{},
+		Prefixes: prefixes,
+		Omitted:  map[Category]map[string]int{}, Warnings: map[string][]string{}, Failures: map[string][]string{},
 	}}
 	// This prefix covers apiextensions.k8s.io and apiregistration.k8s.io.
 	err := read(prefix+"api", func(key string, value []byte) {
@@ -87,9 +111,19 @@ func Export(read Snapshot, options Options) (*Result, error) {
 		return nil, err
 	}
 	// Every cluster has namespaces, so a prefix without them is the wrong one.
-	found := false
-	err = read(prefix, func(key string, value []byte) {
-		l, ok := locate(prefix, key)
+	found, wrong := false, &prefixError{read: prefix}
+	err = read("", func(key string, value []byte) {
+		if other, ok := strings.CutSuffix(key, "/namespaces/kube-system"); ok && strings.HasPrefix(key, "/") {
+			wrong.better = cmp.Or(other, "/")
+		}
+		i := slices.IndexFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
+		if i < 0 {
+			if key != compactionKey {
+				e.Outside++
+			}
+			return
+		}
+		l, ok := locate(prefixes[i], key)
 		found = found || ok && l.qualified() == namespaces
 		if ok && e.selection.matches(l, e.api.namesOf(l)) {
 			if err := e.add(l, value); err != nil {
@@ -101,7 +135,7 @@ func Export(read Snapshot, options Options) (*Result, error) {
 		return nil, err
 	}
 	if !found {
-		return nil, explainPrefix(read, prefix)
+		return nil, wrong
 	}
 	e.Unmatched = e.selection.unmatched()
 	e.warnOfNewDefinitions()
@@ -109,14 +143,15 @@ func Export(read Snapshot, options Options) (*Result, error) {
 	return e.Result, nil
 }
 
-func explainPrefix(read Snapshot, prefix string) error {
+// prefixError means that the prefix which was read has no namespaces. better is one that has, if any.
+type prefixError struct{ read, better string }
+
+func (e *prefixError) Error() string {
 	hint := "it is not the etcd of a Kubernetes cluster"
-	err := read("/", func(key string, _ []byte) {
-		if other, ok := strings.CutSuffix(key, "/namespaces/kube-system"); ok {
-			hint = fmt.Sprintf("use --etcd-prefix %q", cmp.Or(other, "/"))
-		}
-	})
-	return errors.Join(fmt.Errorf("the snapshot has no Kubernetes namespaces under %s; %s", prefix, hint), err)
+	if e.better != "" {
+		hint = fmt.Sprintf("use --etcd-prefix %q", e.better)
+	}
+	return fmt.Sprintf("the snapshot has no Kubernetes namespaces under %s; %s", e.read, hint)
 }
 
 // add exports an object whose key is selected, or counts it as left out.

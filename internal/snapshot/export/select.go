@@ -92,6 +92,9 @@ func builtinNames() map[string][]string {
 	for short, resource := range shortNames {
 		add(resource, short)
 	}
+	for kind, group := range map[string]string{"route": "route", "deploymentconfig": "apps", "buildconfig": "build", "imagestream": "image", "template": "template"} {
+		add(kind+"s", kind, kind+"."+group+".openshift.io", kind+"s."+group+".openshift.io")
+	}
 	add(definitions, "customresourcedefinition", "customresourcedefinition.apiextensions.k8s.io")
 	add(apiServices, "apiservice", "apiservice.apiregistration.k8s.io")
 	return names
