@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -36,6 +39,8 @@ none of this, and keeps the history.
 
 The file is not encrypted, and only you can read it. Temporary files are written beside it,
 so its directory needs room for two copies. You need the same access as for quorate backup keys.`
+
+const flushInterval = 250 * time.Millisecond
 
 type saveOptions struct {
 	source
@@ -220,10 +225,25 @@ func (w *workspace) buildToSave(ctx context.Context, p changes.Point, raw bool) 
 		return f, err
 	}
 	f.Inspection = snapshot.Inspection{Revision: p.Revision, Compacted: p.Base.OldestRevision, Members: named.Base.Members}
-	f.Path, f.Erase, err = snapshot.SpillEditable(ctx, w.dir, p.Base.PlainSize, func(file io.Writer) error {
-		return stored.WriteDescribed(ctx, w.store, w.keys.Key, p.Base, file)
-	})
-	return f, err
+	f.Path = filepath.Join(w.dir, "raw.db")
+	f.Erase = func() error { return os.Remove(f.Path) }
+	return f, w.downloadTo(ctx, f.Path, p.Base)
+}
+
+func (w *workspace) downloadTo(ctx context.Context, path string, m snapshot.Meta) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	// The disk writes during the download, so that little is left for publish to wait for.
+	var flushes errgroup.Group
+	flushes.SetLimit(1)
+	ctx = progress.WithReports(ctx, flushInterval, func(progress.Report) { flushes.TryGo(file.Sync) })
+	to, err := disk.Sparing(file, m.PlainSize, math.MaxInt64)
+	if err == nil {
+		err = stored.WriteDescribed(ctx, w.store, w.keys.Key, m, to)
+	}
+	return errors.Join(err, flushes.Wait(), file.Close())
 }
 
 // publish gives a complete file its name, once the file is on disk.
