@@ -2,6 +2,8 @@
 // restoring the file with etcdutl, starting etcd and asking it. The request is made by etcd's client, which is
 // faster than starting etcdctl. Both sides find the file in the page cache, if it fits.
 //
+// With the argument saving, it measures quorate backup save and usage on the same database instead.
+//
 // BENCH_MIB sets the size of the database. It prints seconds and MiB as JSON; `make bench` makes ratios of them.
 package main
 
@@ -50,9 +52,10 @@ func main() {
 
 // samples have the seconds of each round, and the peak of anonymous memory in MiB.
 type samples struct {
-	MiB                  int
-	Get, GetTenth, Etcd  []float64
-	GetPeak, AllKeysPeak []float64
+	MiB                              int
+	Get, GetTenth, Etcd              []float64
+	GetPeak, AllKeysPeak             []float64
+	Save, SaveRaw, Script, UsagePeak []float64
 }
 
 type bench struct {
@@ -70,19 +73,34 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
+	measure := b.measureReading
+	if slices.Contains(os.Args[1:], "saving") {
+		measure = b.measureSaving
+	}
+	if err := measure(ctx, &s); err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(s)
+}
+
+func (b *bench) measureReading(ctx context.Context, s *samples) error {
 	whole, tenth := filepath.Join(b.dir, "whole.db"), filepath.Join(b.dir, "tenth.db")
 	for path, mib := range map[string]int{whole: s.MiB, tenth: s.MiB / 10} {
-		if err := errors.Join(database.WriteSnapshot(path, mib, mib*1_500_000/2048), flush(path)); err != nil {
+		if err := writeDatabase(path, mib); err != nil {
 			return fmt.Errorf("write the database: %w", err)
 		}
 	}
 	for i := range rounds {
 		fmt.Fprintf(os.Stderr, "round %d of %d …\n", i+1, rounds)
-		if err := b.round(ctx, whole, tenth, &s); err != nil {
+		if err := b.round(ctx, whole, tenth, s); err != nil {
 			return err
 		}
 	}
-	return json.NewEncoder(os.Stdout).Encode(s)
+	return nil
+}
+
+func writeDatabase(path string, mib int) error {
+	return errors.Join(database.WriteSnapshot(path, mib, mib*1_500_000/2048), flush(path))
 }
 
 // flush keeps the writing of a file out of the measurements.

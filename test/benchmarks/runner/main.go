@@ -39,6 +39,7 @@ func groups() []group {
 		{"shrink", shrinkRows},
 		{"sealing", sealingRows},
 		{"reading", readingRows},
+		{"saving", savingRows},
 		{"replay", replayRows},
 		{"outage", outageRows},
 		{"recording", recordingRows},
