@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/format"
@@ -143,9 +144,12 @@ func (o *offlineOptions) readKeys() (keys backup.Keys, _ error) {
 	}
 	if o.identity != "" {
 		keys.Key, err = snapshot.ParseKey(data)
-	} else if keys.Key, err = snapshot.DeriveKey(data); err == nil {
-		keys.ClusterID, err = snapshot.ClusterID(data)
+		return keys, err
 	}
+	if keys.Key, err = snapshot.DeriveKey(data); err != nil {
+		return keys, pasted.Explain(data, err)
+	}
+	keys.ClusterID, err = snapshot.ClusterID(data)
 	return keys, err
 }
 
