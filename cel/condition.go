@@ -42,7 +42,10 @@ func (r *Rule) updateClauses() (clauses []string, _ error) {
 	// Such a rule refuses an object that is invalid already, whatever the update changes. Only
 	// a CRD rule on a node that is unchanged lets it pass.
 	if !mentions(idents, oldSelfVar) && (!r.In(LayerCRD) || r.Path == "") {
-		return []string{fmt.Sprintf("request.resource.resource == %q", r.Resource)}, nil
+		for _, resource := range r.AppliesTo() {
+			clauses = append(clauses, fmt.Sprintf("request.resource.resource == %q", resource))
+		}
+		return clauses, nil
 	}
 	if r.Path != "" {
 		return []string{differs(strings.Split(r.Path, "."))}, nil

@@ -31,8 +31,12 @@ func New(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (*Engin
 	for _, r := range c.Rules {
 		if isBuiltIn(r.AppliesTo()[0]) {
 			problems = append(problems, e.addBuiltInRule(r))
-		} else if _, ok := findCRD(c.Group, r.Resource, crds); !ok {
-			problems = append(problems, fmt.Errorf("compile rule %s: %w: %s.%s", r.ID, ErrNoCRD, r.Resource, c.Group))
+			continue
+		}
+		for _, resource := range r.AppliesTo() {
+			if _, ok := findCRD(c.Group, resource, crds); !ok {
+				problems = append(problems, fmt.Errorf("compile rule %s: %w: %s.%s", r.ID, ErrNoCRD, resource, c.Group))
+			}
 		}
 	}
 	if err := errors.Join(problems...); err != nil {
@@ -77,7 +81,7 @@ func newResourceRules(c *Catalogue, crd *apiextensionsv1.CustomResourceDefinitio
 		rules.trees[version.Name] = tree
 	}
 	for _, r := range c.Rules {
-		if r.Resource != crd.Spec.Names.Plural || r.In(LayerCRD) || !r.In(LayerWebhook) {
+		if !r.isFor(crd.Spec.Names.Plural) || r.In(LayerCRD) || !r.In(LayerWebhook) {
 			continue
 		}
 		gate, err := newGateRule(r)
@@ -108,7 +112,7 @@ func newVersionTree(c *Catalogue, resource string, version apiextensionsv1.Custo
 func (t *crdTree) generated(c *Catalogue, resource string) error {
 	var problems []error
 	for _, r := range c.Rules {
-		if r.Resource == resource && r.In(LayerCRD) && r.In(LayerWebhook) && !t.holds(r) {
+		if r.isFor(resource) && r.In(LayerCRD) && r.In(LayerWebhook) && !t.holds(r) {
 			problems = append(problems, fmt.Errorf("rule %s at %q: %w", r.ID, r.Path, ErrNotGenerated))
 		}
 	}

@@ -2,6 +2,7 @@ package cel
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -92,9 +93,13 @@ type family struct {
 var (
 	etcdFamily  = family{v1alpha1.ResourceEtcds, v1alpha1.ResourceEtcdBackups, v1alpha1.ResourceEtcdOperations, "EtcdOperation", "etcdRef"}
 	talosFamily = family{v1alpha1.ResourceTalosClusters, v1alpha1.ResourceTalosEtcdBackups, v1alpha1.ResourceTalosOperations, "TalosOperation", "clusterRef"}
+	// An ExternalEtcdBackup stands for its cluster, which has no other objects.
+	externalFamily = family{clusters: v1alpha1.ResourceExternalEtcdBackups, backups: v1alpha1.ResourceExternalEtcdBackups}
 )
 
-// subject is the Etcd or the TalosCluster that a request is about.
+var errNoMembers = errors.New("an ExternalEtcdBackup does not report the health of the members")
+
+// subject is the Etcd, the TalosCluster or the ExternalEtcdBackup that a request is about.
 type subject struct {
 	family
 	request *Request
@@ -107,6 +112,8 @@ func subjectOf(r *Request) subject {
 	s := subject{family: talosFamily, request: r}
 	if slices.Contains([]string{etcdFamily.clusters, etcdFamily.backups, etcdFamily.operations}, r.Resource) {
 		s.family = etcdFamily
+	} else if r.Resource == externalFamily.clusters {
+		s.family = externalFamily
 	}
 	object := r.OldObject
 	if object == nil {
@@ -130,12 +137,21 @@ func (s subject) clusterObject() (any, error) {
 
 // referring returns the objects of a resource that name the cluster.
 func (s subject) referring(resource string) ([]any, error) {
+	switch resource {
+	case "":
+		return nil, nil
+	case s.clusters:
+		return []any{s.object}, nil
+	}
 	all, err := s.request.cluster().Read(LiveTarget{Resource: resource, Namespace: s.request.Namespace})
 	list, _ := all.([]any)
 	return slices.DeleteFunc(slices.Clone(list), func(o any) bool { return textAt(o, "spec", s.reference, "name") != s.name }), err
 }
 
 func (s subject) countVoters(f *Facts) error {
+	if s.family == externalFamily {
+		return errNoMembers
+	}
 	cluster, err := s.clusterObject()
 	members, _ := fieldAt(cluster, "status", "members").([]any)
 	for _, m := range members {

@@ -36,7 +36,9 @@ func Inject(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*
 	var problems []error
 	for _, r := range c.Rules {
 		if r.In(LayerCRD) {
-			problems = append(problems, injectRule(c.Group, r, out))
+			for _, resource := range r.AppliesTo() {
+				problems = append(problems, injectRule(c.Group, resource, r, out))
+			}
 		}
 	}
 	if err := errors.Join(problems...); err != nil {
@@ -45,27 +47,27 @@ func Inject(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*
 	return out, nil
 }
 
-func injectRule(group string, r *Rule, crds []*apiextensionsv1.CustomResourceDefinition) error {
-	crd, ok := findCRD(group, r.Resource, crds)
+func injectRule(group, resource string, r *Rule, crds []*apiextensionsv1.CustomResourceDefinition) error {
+	crd, ok := findCRD(group, resource, crds)
 	if !ok {
-		return fmt.Errorf("inject rule %s: %w: %s.%s", r.ID, ErrNoCRD, r.Resource, group)
+		return fmt.Errorf("inject rule %s: %w: %s.%s", r.ID, ErrNoCRD, resource, group)
 	}
 	var problems []error
 	for i := range crd.Spec.Versions {
 		version := &crd.Spec.Versions[i]
 		if version.Schema == nil || version.Schema.OpenAPIV3Schema == nil {
-			problems = append(problems, noNode(r, version.Name))
+			problems = append(problems, noNode(r, resource, version.Name))
 			continue
 		}
 		if !injectAt(version.Schema.OpenAPIV3Schema, steps(r.Path), validationOf(r)) {
-			problems = append(problems, noNode(r, version.Name))
+			problems = append(problems, noNode(r, resource, version.Name))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-func noNode(r *Rule, version string) error {
-	return fmt.Errorf("inject rule %s: %w: path %q in version %s of %s", r.ID, ErrNoSchemaNode, r.Path, version, r.Resource)
+func noNode(r *Rule, resource, version string) error {
+	return fmt.Errorf("inject rule %s: %w: path %q in version %s of %s", r.ID, ErrNoSchemaNode, r.Path, version, resource)
 }
 
 func findCRD(group, resource string, crds []*apiextensionsv1.CustomResourceDefinition) (*apiextensionsv1.CustomResourceDefinition, bool) {

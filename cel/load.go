@@ -54,7 +54,12 @@ func loadRule(fsys fs.FS, file string) (*Rule, error) {
 		return nil, fmt.Errorf("read rule file: %w", err)
 	}
 	rule := &Rule{File: file}
-	return rule, DecodeStrict(file, data, rule)
+	err = DecodeStrict(file, data, rule)
+	// Programs that read Resource keep working when a rule is extended to another kind.
+	if first := rule.AppliesTo()[0]; rule.Resource == "" && !isBuiltIn(first) {
+		rule.Resource = first
+	}
+	return rule, err
 }
 
 func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {

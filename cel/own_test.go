@@ -218,3 +218,19 @@ messageExpression: "'%s %d %d %d %s %s'.format([facts.hasQuorum, facts.voters, f
 		}
 	}
 }
+
+func TestFactsOfAnExternalCluster(t *testing.T) {
+	backup := decodeObject(t, `status: {snapshots: [{time: "2030-01-01T11:00:00Z", verified: "2030-01-01T11:01:00Z"}]}`)
+	for expression, wantRefusal := range map[string]bool{
+		"facts.lastVerifiedBackup == timestamp('2030-01-01T11:00:00Z') && facts.operations == []": false,
+		"facts.voters == 0": true, // The number is unknown.
+	} {
+		rule := cel.CompileOwnRule(admissionRule(t, "r", "resource: externaletcdbackups\nexpression: "+expression))
+		f, refused := rule.Violation(t.Context(), &cel.Request{
+			Operation: cel.Update, Resource: "externaletcdbackups", Object: backup, OldObject: backup, Cluster: &fakeCluster{},
+		})
+		if refused != wantRefusal || refused && !strings.Contains(f.Message, "does not report the health") {
+			t.Errorf("%s: got %+v", expression, f)
+		}
+	}
+}

@@ -82,7 +82,8 @@ type Rule struct {
 	// Resource is the plural name within the catalogue's API group, e.g. etcds, or
 	// the name of a built-in resource, e.g. apps/v1/statefulsets.
 	Resource string `json:"resource"`
-	// Resources replaces Resource in a rule for several built-in resources.
+	// Resources replaces Resource in a rule for several resources, which are all built in or all
+	// custom. Load sets Resource to the first custom one.
 	Resources []string `json:"resources,omitempty"`
 	// Path is the schema node the rule is anchored at, dots between properties;
 	// empty is the root.
@@ -125,6 +126,8 @@ type Rule struct {
 
 // In reports whether the rule is enforced in the layer.
 func (r *Rule) In(l Layer) bool { return slices.Contains(r.Layers, l) }
+
+func (r *Rule) isFor(resource string) bool { return slices.Contains(r.AppliesTo(), resource) }
 
 // AppliesTo returns the rule's resources. There is at least one.
 func (r *Rule) AppliesTo() []string {

@@ -94,9 +94,11 @@ func (r *Rule) nameProblems() []string {
 	if len(r.Resources) == 0 {
 		c.wantResource("resource", r.Resource)
 	} else {
-		c.want(r.Resource == "", "resources: cannot be set together with resource")
-		c.want(known(r.Resources, r.Resources...) && !slices.ContainsFunc(r.Resources, func(name string) bool { return !isBuiltIn(name) }),
-			"resources %q: must be namespaced built-in resources, such as v1/pods, without duplicates", r.Resources)
+		areCustom := !slices.ContainsFunc(r.Resources, func(name string) bool { return !idForm.MatchString(name) })
+		areBuiltIn := !slices.ContainsFunc(r.Resources, func(name string) bool { return !isBuiltIn(name) })
+		c.want(r.Resource == "" || r.Resource == r.Resources[0] && !areBuiltIn, "resources: cannot be set together with resource")
+		c.want(known(r.Resources, r.Resources...) && (areBuiltIn || areCustom),
+			"resources %q: must be namespaced built-in resources, such as v1/pods, or only custom resources, without duplicates", r.Resources)
 	}
 	c.want(r.Path == "" || pathForm.MatchString(r.Path), "path %q: must be property names separated by dots", r.Path)
 	c.want(strings.TrimSpace(r.Expression) != "", "expression: a CEL expression is required")

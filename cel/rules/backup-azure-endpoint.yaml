@@ -1,6 +1,6 @@
 id: backup-azure-endpoint
-doc: An Azure object store in an EtcdBackup needs an endpoint.
-resource: etcdbackups
+doc: An Azure object store in an EtcdBackup or an ExternalEtcdBackup needs an endpoint.
+resources: [etcdbackups, externaletcdbackups]
 path: spec.objectStore
 expression: |
   !has(self.provider) || self.provider != 'Azure' || has(self.endpoint)

@@ -16,3 +16,8 @@ cases:
 - name: Azure with an endpoint
   patch: {spec: {objectStore: {provider: Azure, endpoint: 'https://account.example.com'}}}
   expect: allow
+- name: an ExternalEtcdBackup
+  resource: externaletcdbackups
+  new: {spec: {etcdRef: null, endpoints: ['https://192.0.2.10:2379']}}
+  patch: {spec: {objectStore: {provider: Azure}}}
+  expect: deny

@@ -1,6 +1,6 @@
 id: continuous-limits
-doc: The continuous backup of an EtcdBackup has an interval from 5s to 10m, and a window of 1 to 20,000 intervals.
-resource: etcdbackups
+doc: The continuous backup of an EtcdBackup or an ExternalEtcdBackup has an interval from 5s to 10m, and a window of 1 to 20,000 intervals.
+resources: [etcdbackups, externaletcdbackups]
 path: spec
 expression: |
   !has(self.continuous) ||

@@ -34,3 +34,8 @@ cases:
 - name: no continuous backup
   patch: {spec: {schedule: '@daily'}}
   expect: allow
+- name: an ExternalEtcdBackup
+  resource: externaletcdbackups
+  old: {spec: {etcdRef: null, endpoints: ['https://192.0.2.10:2379']}}
+  patch: {spec: {continuous: {interval: 4s}}}
+  expect: deny

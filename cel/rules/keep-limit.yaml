@@ -1,6 +1,6 @@
 id: keep-limit
-doc: With spec.keep, an EtcdBackup retains at most 400 snapshots.
-resource: etcdbackups
+doc: With spec.keep, an EtcdBackup or an ExternalEtcdBackup retains at most 400 snapshots.
+resources: [etcdbackups, externaletcdbackups]
 path: spec
 # The status lists 500, including safety snapshots and those of a recording.
 expression: |

@@ -19,3 +19,8 @@ cases:
 - name: one more beside an empty policy
   patch: {spec: {retention: 401, keep: {}}}
   expect: deny
+- name: an ExternalEtcdBackup
+  resource: externaletcdbackups
+  old: {spec: {etcdRef: null, endpoints: ['https://192.0.2.10:2379']}}
+  patch: {spec: {retention: 401, keep: {}}}
+  expect: deny

@@ -1,6 +1,6 @@
 id: lifecycle-too-long
-doc: The bucket's lifecycle rule must not leave an EtcdBackup more objects than Quorate can list.
-resource: etcdbackups
+doc: The bucket's lifecycle rule must not leave an EtcdBackup or an ExternalEtcdBackup more objects than Quorate can list.
+resources: [etcdbackups, externaletcdbackups]
 path: spec
 # The controller reports other schedules with too many snapshots.
 expression: |

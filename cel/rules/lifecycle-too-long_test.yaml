@@ -28,3 +28,8 @@ cases:
 - name: a short interval for too long
   patch: {spec: {lifecycleExpirationDays: 16, continuous: {interval: 5s}}}
   expect: deny
+- name: an ExternalEtcdBackup
+  resource: externaletcdbackups
+  old: {spec: {etcdRef: null, endpoints: ['https://192.0.2.10:2379']}}
+  patch: {spec: {lifecycleExpirationDays: 91}}
+  expect: deny

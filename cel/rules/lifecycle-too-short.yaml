@@ -1,6 +1,6 @@
 id: lifecycle-too-short
-doc: The retention and the window of an EtcdBackup must fit the age at which the bucket's lifecycle rule deletes objects.
-resource: etcdbackups
+doc: The retention and the window of an EtcdBackup or an ExternalEtcdBackup must fit the age at which the bucket's lifecycle rule deletes objects.
+resources: [etcdbackups, externaletcdbackups]
 path: spec
 # hours is a lower bound on the time between two scheduled snapshots. The controller reports what only a cron parser can find.
 expression: |

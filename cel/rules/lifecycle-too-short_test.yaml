@@ -76,3 +76,8 @@ cases:
 - name: an empty policy
   patch: {spec: {lifecycleExpirationDays: 1, retention: 1, keep: {}}}
   expect: allow
+- name: an ExternalEtcdBackup
+  resource: externaletcdbackups
+  old: {spec: {etcdRef: null, endpoints: ['https://192.0.2.10:2379']}}
+  patch: {spec: {lifecycleExpirationDays: 1}}
+  expect: deny

@@ -1,6 +1,6 @@
 id: store-encryption
-doc: Server-side encryption in an EtcdBackup is only for S3, and a KMS key excludes AES256.
-resource: etcdbackups
+doc: Server-side encryption in an EtcdBackup or an ExternalEtcdBackup is only for S3, and a KMS key excludes AES256.
+resources: [etcdbackups, externaletcdbackups]
 path: spec.objectStore
 # Azure encrypts every blob, as its storage account is configured.
 expression: |

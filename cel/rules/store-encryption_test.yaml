@@ -25,3 +25,8 @@ cases:
 - name: Azure with a KMS key
   patch: {spec: {objectStore: {provider: Azure, endpoint: 'https://account.example.com', kmsKeyID: alias/backups}}}
   expect: deny
+- name: an ExternalEtcdBackup
+  resource: externaletcdbackups
+  old: {spec: {etcdRef: null, endpoints: ['https://192.0.2.10:2379']}}
+  patch: {spec: {objectStore: {serverSideEncryption: AES256, kmsKeyID: key}}}
+  expect: deny

@@ -35,7 +35,7 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 	p.line("%s\n%s\n", r.ID, r.Doc)
 	resource := strings.Join(r.AppliesTo(), ", ")
 	if !strings.Contains(resource, "/") { // the name of a built-in resource has its group
-		resource += "." + group
+		resource = strings.Join(r.AppliesTo(), "."+group+", ") + "." + group
 	}
 	if r.Path != "" {
 		resource += ", path " + r.Path

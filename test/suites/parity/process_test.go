@@ -69,7 +69,9 @@ func readStock(ctx context.Context, client dynamic.Interface, c *cel.Catalogue) 
 	s := &stock{found: map[cel.LiveTarget]any{}, versions: map[cel.LiveTarget]string{}}
 	resources := map[string]bool{}
 	for _, r := range c.Rules {
-		resources[r.Resource] = true
+		for _, resource := range r.AppliesTo() {
+			resources[resource] = true
+		}
 	}
 	for name := range maps.Keys(resources) {
 		list, err := client.Resource(v1alpha1.GroupVersion.WithResource(name)).List(ctx, metav1.ListOptions{})
