@@ -254,6 +254,23 @@ spec:
                 required:
                 - bucket
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .endpoint
+                  message: 'An Azure object store without an endpoint is refused:
+                    the endpoint selects the storage account. Set spec.objectStore.endpoint
+                    to https://ACCOUNT.blob.core.windows.net. (backup-azure-endpoint)'
+                  reason: FieldValueRequired
+                  rule: '!has(self.provider) || self.provider != ''Azure'' || has(self.endpoint)'
+                - fieldPath: .serverSideEncryption
+                  message: 'This server-side encryption is refused: no snapshot could
+                    be stored. With spec.objectStore.kmsKeyID, set serverSideEncryption
+                    to aws:kms. For Azure, remove both fields, and configure the storage
+                    account. (store-encryption)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    has(self.provider) && self.provider == 'Azure'
+                    ? !has(self.serverSideEncryption) && !has(self.kmsKeyID)
+                    : !has(self.serverSideEncryption) || self.serverSideEncryption != 'AES256' || !has(self.kmsKeyID)
               recipients:
                 description: |-
                   recipients lists additional age public keys that snapshots are encrypted
@@ -288,6 +305,64 @@ spec:
             - objectStore
             - schedule
             type: object
+            x-kubernetes-validations:
+            - fieldPath: .continuous
+              message: 'This spec.continuous is refused: recording and listing the
+                changes would overload the object store, or keep none of them. Set
+                an interval from 5s to 10m, and a window of 1 to 20,000 intervals.
+                (continuous-limits)'
+              reason: FieldValueInvalid
+              rule: |-
+                !has(self.continuous) ||
+                duration(self.continuous.interval).getSeconds() >= 5 && duration(self.continuous.interval).getSeconds() <= 600 &&
+                duration(self.continuous.window) >= duration(self.continuous.interval) &&
+                duration(self.continuous.window).getSeconds() <= 20000 * duration(self.continuous.interval).getSeconds()
+            - fieldPath: .keep
+              message: 'Retaining more than 400 snapshots with spec.keep is refused:
+                the status could not list the oldest ones for a restore. Lower spec.retention
+                or the numbers in spec.keep. (keep-limit)'
+              reason: FieldValueInvalid
+              rule: |-
+                !has(self.keep) ||
+                self.retention + self.keep.?daily.orValue(0) + self.keep.?weekly.orValue(0) + self.keep.?monthly.orValue(0) <= 400
+            - fieldPath: .lifecycleExpirationDays
+              message: 'This spec.lifecycleExpirationDays is refused: so many objects
+                would accumulate that backups would stop. Hourly snapshots allow 90
+                days, more frequent ones allow proportionally fewer, and a continuous
+                backup allows three days for each second of its interval. Take snapshots
+                less often, raise spec.continuous.interval, or lower the age of the
+                bucket''s rule and this field. (lifecycle-too-long)'
+              reason: FieldValueInvalid
+              rule: |-
+                !has(self.lifecycleExpirationDays) ||
+                (self.lifecycleExpirationDays <= 90 || !self.schedule.matches('^(@hourly|[^ ]+( +[*]){4})$')) &&
+                (!self.schedule.matches('^[*]/[0-9]{1,2}( +[*]){4}$') || 2 * self.lifecycleExpirationDays <= 3 * int(self.schedule.find('[0-9]+'))) &&
+                (!has(self.continuous) || self.lifecycleExpirationDays <= 3 * duration(self.continuous.interval).getSeconds())
+            - fieldPath: .lifecycleExpirationDays
+              message: 'This spec.lifecycleExpirationDays is refused: the bucket would
+                delete snapshots that spec.retention (48 by default), spec.keep or
+                spec.continuous.window needs. The window also needs the scheduled
+                snapshot before its start. Lower those fields, or raise the age of
+                the bucket''s rule and this field. (lifecycle-too-short)'
+              reason: FieldValueInvalid
+              rule: |-
+                !has(self.lifecycleExpirationDays) ||
+                (!has(self.keep) ||
+                  (!has(self.keep.daily) || self.keep.daily <= self.lifecycleExpirationDays) &&
+                  (!has(self.keep.weekly) || 7 * self.keep.weekly <= self.lifecycleExpirationDays) &&
+                  (!has(self.keep.monthly) || 30 * self.keep.monthly <= self.lifecycleExpirationDays)) &&
+                [self.schedule.matches('^(@weekly|[0-9]+ +[0-9]+ +[*] +[*] +[0-9A-Za-z]+$)') ? 168 :
+                  self.schedule.matches('^(@daily|[0-9]+ +[0-9]+ )') ? 24 :
+                  self.schedule.matches('^(@hourly|[0-9]+ )') ? 1 : 0].map(hours,
+                  self.retention * hours <= 24 * self.lifecycleExpirationDays &&
+                  (!has(self.continuous) || duration(self.continuous.window).getSeconds() + 3600 * hours <= 86400 * self.lifecycleExpirationDays))[0]
+            - fieldPath: .endpoints
+              message: 'Mixing http and https in spec.endpoints is refused: Quorate
+                connects either to all members with TLS, or to none. Use the same
+                scheme in every URL. (endpoints-one-scheme)'
+              reason: FieldValueInvalid
+              rule: self.endpoints.all(e, e.startsWith('https:')) || self.endpoints.all(e,
+                e.startsWith('http:'))
           status:
             default:
               observedGeneration: -1

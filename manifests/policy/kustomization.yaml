@@ -11,6 +11,7 @@ resources:
 - quorate-etcds-controller-exempt.yaml
 - quorate-etcds-status-controller-exempt.yaml
 - quorate-etcds.yaml
+- quorate-externaletcdbackups.yaml
 - quorate-talosclusters-status-controller-exempt.yaml
 - quorate-talosclusters.yaml
 - quorate-talosetcdbackups.yaml
