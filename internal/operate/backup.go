@@ -2,6 +2,7 @@ package operate
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -47,7 +48,8 @@ func Snapshots(backups ...v1alpha1.Backup) []Snapshot {
 func TakeBackup(b v1alpha1.Backup, now time.Time) (_ Change, request string) {
 	changed, request := b.DeepCopyObject().(client.Object), now.UTC().Format(time.RFC3339Nano)
 	changed.SetAnnotations(labels.Merge(b.GetAnnotations(), labels.Set{v1alpha1.AnnotationBackupRequested: request}))
-	effect := fmt.Sprintf("Backup %s takes a snapshot of cluster %s and verifies it. The backup keeps the newest %d snapshots, so the oldest may be deleted.", b.GetName(), b.BackupSpec().ClusterRef.Name, b.BackupSpec().Retention)
+	cluster := strings.TrimPrefix(b.BackupSpec().ClusterRef.Name, v1alpha1.ExternalClusterPrefix)
+	effect := fmt.Sprintf("Backup %s takes a snapshot of cluster %s and verifies it. The backup keeps the newest %d snapshots, so the oldest may be deleted.", b.GetName(), cluster, b.BackupSpec().Retention)
 	return patchOf(effect, changed, client.MergeFrom(b)), request
 }
 

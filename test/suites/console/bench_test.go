@@ -31,7 +31,7 @@ func BenchmarkFirstPage(b *testing.B) {
 	for b.Loop() {
 		began := time.Now()
 		var asked sync.WaitGroup
-		for _, resource := range []string{"etcds", "etcdbackups", "talosclusters", "talosmachines", "talosetcdbackups", "talosoperations"} {
+		for _, resource := range []string{"etcds", "etcdbackups", "externaletcdbackups", "talosclusters", "talosmachines", "talosetcdbackups", "talosoperations"} {
 			asked.Go(func() {
 				if _, err := shared.Client().CoreV1().RESTClient().Get().AbsPath("/apis/quorate.dev/v1alpha1/namespaces/many", resource).DoRaw(b.Context()); err != nil {
 					b.Error(err)

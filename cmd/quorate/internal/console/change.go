@@ -179,5 +179,5 @@ func releaseDialog[O client.Object](o O) (*changeDialog, error) {
 
 func backupDialog[B v1alpha1.Backup](b B) (*changeDialog, error) {
 	apply, _ := operate.TakeBackup(b, now())
-	return confirmDialog("Take a snapshot of "+b.BackupSpec().ClusterRef.Name, apply), nil
+	return confirmDialog("Take a snapshot of "+pageOf(b).Text, apply), nil
 }

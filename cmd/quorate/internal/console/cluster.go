@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
-// details is the content of the page of one Etcd or TalosCluster.
+// details is the content of the page of one Etcd, TalosCluster or ExternalEtcdBackup.
 type details struct {
 	*summary
 	Facts      []fact
@@ -37,6 +37,8 @@ type details struct {
 	Recovering bool
 	// Command is an Etcd's status.recoveryCommand, unless the console's own recovery does the same.
 	Command string
+	// SaveCommand writes the latest state of an external cluster to a file.
+	SaveCommand string
 
 	Backups  []backup
 	Restores []statusItem

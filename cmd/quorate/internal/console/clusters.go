@@ -30,7 +30,7 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	defer cancel()
 	var in inventory
-	namespace, lists := s.Namespace, []client.ObjectList{&in.etcds, &in.clusters, &in.machines, &in.backups, &in.operations, &in.etcdBackups}
+	namespace, lists := s.Namespace, []client.ObjectList{&in.etcds, &in.clusters, &in.machines, &in.backups, &in.operations, &in.etcdBackups, &in.external}
 	err := in.read(ctx, s.kube, namespace, lists...)
 	if namespace == "" && len(in.denied) == len(lists) {
 		namespace = s.DefaultNamespace
@@ -54,6 +54,10 @@ func overviewOf(in *inventory, find string) *overview {
 	}
 	for _, f := range in.byCluster() {
 		all = append(all, summarizeTalos(f))
+	}
+	managed := slices.Clone(all)
+	for i := range in.external.Items {
+		all = append(all, summarizeExternal(&in.external.Items[i]))
 	}
 	slices.SortFunc(all, func(a, b *summary) int {
 		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind))
@@ -80,10 +84,16 @@ func overviewOf(in *inventory, find string) *overview {
 		o.Headline, o.Tally = "No clusters yet", ""
 	case len(o.Down) > 1:
 		o.Headline = fmt.Sprintf("%d clusters are not quorate", states["not quorate"])
-	case len(o.Down) == 1 || len(all) == 1 && (states["quorate"] == 1 || all[0].State == beingRestored):
-		o.Headline = all[0].Name + " is " + strings.ToLower(all[0].State.Label)
+	case len(o.Down) == 1:
+		o.Headline = o.Down[0].Name + " is not quorate"
+	case len(managed) == 0:
+		o.Headline = fmt.Sprintf("%d of %s backed up", states["backed up"], format.Count(len(all), "cluster is", "clusters are"))
+	case len(managed) == 1 && (states["quorate"] == 1 || managed[0].State == beingRestored):
+		o.Headline = managed[0].Name + " is " + strings.ToLower(managed[0].State.Label)
 	case states["quorate"] == len(all):
 		o.Headline = fmt.Sprintf("All %d clusters are quorate", len(all))
+	case len(managed) < len(all):
+		o.Headline = fmt.Sprintf("%d of %s quorate", states["quorate"], format.Count(len(managed), "managed cluster is", "managed clusters are"))
 	default:
 		o.Headline = fmt.Sprintf("%d of %s quorate", states["quorate"], format.Count(len(all), "cluster is", "clusters are"))
 	}

@@ -31,6 +31,7 @@ type inventory struct {
 
 	etcdBackups    v1alpha1.EtcdBackupList
 	etcdOperations v1alpha1.EtcdOperationList
+	external       v1alpha1.ExternalEtcdBackupList
 	// denied has the API server's error for each list that the user may not read.
 	denied map[client.ObjectList]error
 }
@@ -43,8 +44,8 @@ func (in *inventory) read(ctx context.Context, kube client.Reader, namespace str
 		switch {
 		case apierrors.IsForbidden(err):
 			in.denied[lists[i]] = err
-		case apierrors.IsNotFound(err) && (lists[i] == &in.etcdBackups || lists[i] == &in.etcdOperations):
-			// An older installation has neither kind.
+		case apierrors.IsNotFound(err) && (lists[i] == &in.etcdBackups || lists[i] == &in.etcdOperations || lists[i] == &in.external):
+			// An older installation lacks these kinds.
 		case apierrors.IsNotFound(err):
 			return fmt.Errorf("%w. Run quorate doctor to check whether Quorate is installed in this cluster", err)
 		case err != nil:

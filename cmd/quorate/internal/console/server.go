@@ -103,10 +103,11 @@ func (s *server) handler() http.Handler {
 	mux.Handle("GET /static/{file}", http.FileServerFS(files))
 	const one = "/{namespace}/{name}"
 	for pattern, v := range map[string]view{
-		"GET /{$}":                   s.clusters,
-		"GET /etcds" + one:           s.etcd,
-		"GET /talosclusters" + one:   s.talosCluster,
-		"GET /talosoperations" + one: s.operation,
+		"GET /{$}":                       s.clusters,
+		"GET /etcds" + one:               s.etcd,
+		"GET /talosclusters" + one:       s.talosCluster,
+		"GET /talosoperations" + one:     s.operation,
+		"GET /externaletcdbackups" + one: s.externalCluster,
 
 		"GET /talosclusters" + one + "/restore":  s.chooseSnapshot,
 		"POST /talosclusters" + one + "/restore": s.beginPlan,
@@ -139,6 +140,9 @@ func (s *server) handler() http.Handler {
 
 		"/etcdbackups" + one + "/compare":      compare[v1alpha1.EtcdBackup](s),
 		"/talosetcdbackups" + one + "/compare": compare[v1alpha1.TalosEtcdBackup](s),
+
+		"/externaletcdbackups" + one + "/now":     change(s, backupDialog[*v1alpha1.ExternalEtcdBackup]),
+		"/externaletcdbackups" + one + "/compare": compare[v1alpha1.ExternalEtcdBackup](s),
 	} {
 		mux.Handle("GET "+path, s.serve(v))
 		mux.Handle("POST "+path, s.serve(v))

@@ -39,6 +39,8 @@ type summary struct {
 	Attention []statusItem `json:"-"`
 	Count     guard.Count  `json:"-"`
 	learners  int
+	// IsExternal is set for the cluster of an ExternalEtcdBackup, whose quorum is always unknown.
+	IsExternal bool `json:"-"`
 }
 
 // statusItem is a state with an explanation and an optional link, such as a condition or a problem that needs the user.
@@ -76,7 +78,7 @@ func (c *summary) QuorumBars() template.HTML {
 // urgency returns the worst severity among the cluster's state, problems and activity.
 func (c *summary) urgency() severity {
 	switch {
-	case len(c.Attention) > 0 || c.BackupLate || c.Quorate == metav1.ConditionUnknown:
+	case len(c.Attention) > 0 || c.BackupLate || c.Quorate == metav1.ConditionUnknown && !c.IsExternal:
 		return min(c.State.Severity, warn)
 	case c.Activity != "":
 		return min(c.State.Severity, busy)
@@ -131,6 +133,10 @@ var attentionConditions = map[string]string{
 	v1alpha1.ConditionRetentionFailed:   "cannot apply its retention",
 	v1alpha1.ConditionSnapshotsExpiring: "has snapshots that expire soon",
 	v1alpha1.ConditionMarkerUnproved:    "has an untrusted restore marker",
+
+	v1alpha1.ConditionCertificateExpiring: "has a certificate that expires soon",
+	v1alpha1.ConditionClusterReplaced:     "was restored or replaced",
+	v1alpha1.ConditionEndpointsOutdated:   "has outdated endpoints",
 }
 
 func attentionItems(o client.Object, conditions []metav1.Condition) (out []statusItem) {
