@@ -190,13 +190,15 @@ func alertsReference(t *testing.T) string {
 	label := regexp.MustCompile(`\{\{ (?:\$l|\.L)abels\.(\w+) \}\}`)
 	lookup := regexp.MustCompile(`\{\{ (range .*? query|end) \}\}`)
 	text := func(template string) string {
+		template = strings.ReplaceAll(template, "etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup", "backup")
 		return escape(label.ReplaceAllString(lookup.ReplaceAllString(template, ""), "<$1>"))
 	}
 	page := &strings.Builder{}
 	for _, group := range file.Groups {
 		for _, r := range group.Rules {
-			fmt.Fprintf(page, "\n### %s\n\n%s %s\n\nSeverity: %s. Fires after: %s.\n\n```promql\n%s\n```\n",
-				r.Alert, text(r.Annotations["summary"]), text(r.Annotations["runbook"]), r.Labels["severity"], cmp.Or(r.For, "0s"), strings.TrimSpace(r.Expr))
+			_, section, _ := strings.Cut(r.Annotations["runbook_url"], "/docs/")
+			fmt.Fprintf(page, "\n### %s\n\n%s %s See [the manual](../%s).\n\nSeverity: %s. Fires after: %s.\n\n```promql\n%s\n```\n",
+				r.Alert, text(r.Annotations["summary"]), text(r.Annotations["runbook"]), section, r.Labels["severity"], cmp.Or(r.For, "0s"), strings.TrimSpace(r.Expr))
 		}
 	}
 	return page.String()

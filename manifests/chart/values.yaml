@@ -113,6 +113,8 @@ metrics:
   serviceMonitorLabels: {}
   # Create a PrometheusRule with the alerts in files/alerts.yaml.
   alerts: false
+  # The address of the folder docs, to which the alerts link. Set it to your release's tag or to a mirror.
+  manualURL: https://github.com/quorate/quorate/blob/main/docs
   # Create a ConfigMap with files/dashboard.json for Grafana's dashboard sidecar.
   dashboard: false
 

@@ -43,11 +43,11 @@ type vector interface {
 	DeletePartialMatch(prometheus.Labels) int
 }
 
-func (m *kindMetrics) all() []vector {
-	return []vector{
-		m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.unmerged, m.vanished,
-		m.lag, m.interval, m.gaps, m.restoreNotReady, m.retentionFailed, m.expiring, m.certificateExpiring, m.replaced, m.endpointsOutdated,
-	}
+// all returns the metrics that a kind of backup sets.
+func (m *kindMetrics) all(kind string) []vector {
+	own := map[string][]vector{etcdKind: {m.unmerged}, talosKind: {m.markers}, externalKind: {m.certificateExpiring, m.replaced, m.endpointsOutdated}}
+	return append(own[kind], m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.failing, m.vanished,
+		m.lag, m.interval, m.gaps, m.restoreNotReady, m.retentionFailed, m.expiring)
 }
 
 // NewMetrics registers them.
@@ -115,7 +115,7 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 		replaced:            gauge("cluster_replaced", "1 if an external cluster was restored, emptied or replaced in the last 24 hours, otherwise 0."),
 		endpointsOutdated:   gauge("endpoints_outdated", "1 if the endpoints of an external cluster name no member, or also another cluster, otherwise 0."),
 	}
-	for _, collector := range m.all() {
+	for _, collector := range m.all(kind) {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the backup metrics: %w", err)
 		}
@@ -225,7 +225,7 @@ func (m *Metrics) forget(b v1alpha1.Backup, name types.NamespacedName) {
 	if m == nil {
 		return
 	}
-	for _, v := range m.of(b).all() {
+	for _, v := range m.of(b).all(kindOf(b)) {
 		v.DeletePartialMatch(prometheus.Labels{"namespace": name.Namespace, kindOf(b): name.Name})
 	}
 }

@@ -83,7 +83,8 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
+  {{- $manual := "https://github.com/quorate/quorate/blob/main/docs" }}
+  {{- .Files.Get "files/alerts.yaml" | replace $manual (.Values.metrics.manualURL | default $manual | trimSuffix "/") | nindent 2 }}
 {{- end }}
 {{- if .Values.metrics.dashboard }}
 ---

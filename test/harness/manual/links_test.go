@@ -53,6 +53,22 @@ func TestLinksResolve(t *testing.T) {
 	}
 }
 
+func TestEveryAlertLinksToASection(t *testing.T) {
+	rules, err := os.ReadFile(filepath.Join(root, "manifests", "chart", "files", "alerts.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages := readPages(t)
+	for _, alert := range strings.Split(string(rules), "- alert: ")[1:] {
+		name, _, _ := strings.Cut(alert, "\n")
+		_, link, _ := strings.Cut(alert, "runbook_url: https://github.com/quorate/quorate/blob/main/")
+		link, _, _ = strings.Cut(link, "\n")
+		if file, anchor, _ := strings.Cut(link, "#"); !pages[file].Anchors[anchor] {
+			t.Errorf("alert %s links to %q, which is not a section of the manual", name, link)
+		}
+	}
+}
+
 func TestREADMELinksToEveryPage(t *testing.T) {
 	pages := readPages(t)
 	readme := pages["README.md"]

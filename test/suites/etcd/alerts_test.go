@@ -155,7 +155,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	for _, name := range []string{
 		"BackupLate", "RecordingBehind", "RecordingGap", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished",
 		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections", "VolumeSpaceLow", "DataDisputed", "DataOverwritten", "MergeFailed", "TalosWrongVoters",
-		"RestoreNotReady", "RetentionFailed", "SnapshotsExpiring",
+		"RestoreNotReady", "RetentionFailed", "SnapshotsExpiring", "ExternalCertificateExpiring", "ExternalClusterReplaced", "ExternalEndpointsOutdated",
 	} {
 		s.fired[name] = true
 	}

@@ -69,11 +69,15 @@ tests:
     - exp_labels: {namespace: bank, etcd: orders, severity: critical}
       exp_annotations:
         summary: Etcd bank/orders has lost quorum and cannot accept writes.
+        command: kubectl describe etcd orders -n bank
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#the-quorum-is-lost
         runbook: >-
           Run kubectl describe etcd orders -n bank and check the Quorate condition. Bring back or move the pods that it names, which loses nothing. Do not delete any PVC.
     - exp_labels: {namespace: shop, etcd: orders, severity: critical}
       exp_annotations:
         summary: Etcd shop/orders has lost quorum and cannot accept writes.
+        command: kubectl describe etcd orders -n shop
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#the-quorum-is-lost
         runbook: >-
           Run kubectl describe etcd orders -n shop and check the Quorate condition. Bring back or move the pods that it names, which loses nothing. Do not delete any PVC.
           Only if those members cannot return, make sure that lost nodes are powered off, and run this command, which shows its plan first:
@@ -84,6 +88,40 @@ tests:
     - exp_labels: {namespace: shop, etcd: orders, severity: critical}
       exp_annotations:
         summary: Etcd shop/orders has lost too many volumes to regain quorum.
+        command: kubectl describe etcd orders -n shop
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#the-quorum-is-lost
         runbook: >-
           Run kubectl describe etcd orders -n shop and do what the Ready condition asks for first. Then run this command, which shows its plan first:
           quorate restore etcd orders -n shop --recover-quorum --without orders-1 --override --follow
+# An ExternalEtcdBackup has the nine alerts of every backup, and three of its own.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_externaletcdbackup_failing{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_restore_not_ready{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_retention_failed{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_snapshots_expiring{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_unproved_snapshots{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_certificate_expiring{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_cluster_replaced{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_endpoints_outdated{namespace="ops", externaletcdbackup="plane"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_externaletcdbackup_vanished_snapshots_total{namespace="ops", externaletcdbackup="plane"}', values: 0x29 1x90}
+  - {series: 'quorate_externaletcdbackup_recording_gaps_total{namespace="ops", externaletcdbackup="plane"}', values: 0x29 1x90}
+  - {series: 'quorate_externaletcdbackup_recording_lag_seconds{namespace="ops", externaletcdbackup="plane"}', values: 600x9 1400x89 600x20}
+  - {series: 'quorate_externaletcdbackup_recording_interval_seconds{namespace="ops", externaletcdbackup="plane"}', values: 600x120}
+  - {series: 'quorate_externaletcdbackup_due_timestamp_seconds{namespace="ops", externaletcdbackup="plane"}', values: 600x99 7800x20}
+  promql_expr_test:
+  - {expr: 'ALERTS{namespace="ops"}', eval_time: 9m, exp_samples: []}
+  - expr: count(ALERTS{alertstate="firing", externaletcdbackup="plane"})
+    eval_time: 80m
+    exp_samples: [{labels: '{}', value: 12}]
+  - {expr: 'ALERTS{namespace="ops"}', eval_time: 110m, exp_samples: []}
+  alert_rule_test:
+  - alertname: QuorateBackupFailing
+    eval_time: 80m
+    exp_alerts:
+    - exp_labels: {namespace: ops, externaletcdbackup: plane, severity: warning}
+      exp_annotations:
+        summary: Backup ops/plane is failing.
+        command: kubectl describe externaletcdbackup plane -n ops
+        runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#backups-fail
+        runbook: Check the backup's Ready condition, fix the cluster, the object store or the Secret that it names, and run quorate backup now.
