@@ -197,7 +197,7 @@ func TestRolesForPeople(t *testing.T) {
 // Secrets: what does that is in no role that joins a built-in one.
 func TestEditorsOfANamespaceReachNoNode(t *testing.T) {
 	change := func(verb string) bool { return !slices.Contains([]string{"get", "list", "watch"}, verb) }
-	harmful := []string{"talosclusters", "talosmachines", "talosetcdbackups"}
+	harmful := []string{"talosclusters", "talosmachines", "talosetcdbackups", "externaletcdbackups"}
 	given := map[string]bool{}
 	for _, role := range all[*rbacv1.ClusterRole](t) {
 		for _, r := range role.Rules {

@@ -25,6 +25,8 @@ var samples = map[string]string{
 	"talosmachine.yaml":    "TalosMachine",
 	"talosetcdbackup.yaml": "TalosEtcdBackup",
 	"talosoperation.yaml":  "TalosOperation",
+
+	"externaletcdbackup.yaml": "ExternalEtcdBackup",
 }
 
 func TestEverySampleIsKnownHere(t *testing.T) {

@@ -21,6 +21,8 @@ var statuses = map[string]string{
 	"talosmachines":    `{"phase":"Running","etcdMember":{"id":"8e9e05c52164694d","role":"Voter"}}`,
 	"talosetcdbackups": `{"snapshots":[{"name":"etcd-20300102T150405Z.snapshot.age"}]}`,
 	"talosoperations":  `{"phase":"Running","etcdRestore":{"step":"Fencing"}}`,
+
+	"externaletcdbackups": `{"memberURLs":["https://192.0.2.10:2379"]}`,
 }
 
 // wholeObjects are the samples with a status, by resource.
@@ -29,7 +31,7 @@ func wholeObjects(t testing.TB) map[string]map[string]any {
 	all := map[string]map[string]any{}
 	for sample, resource := range map[string]string{
 		"etcd-bootstrap": "etcds", "taloscluster": "talosclusters", "talosmachine": "talosmachines",
-		"talosetcdbackup": "talosetcdbackups", "talosoperation": "talosoperations",
+		"talosetcdbackup": "talosetcdbackups", "talosoperation": "talosoperations", "externaletcdbackup": "externaletcdbackups",
 	} {
 		source, err := os.ReadFile("../manifests/samples/" + sample + ".yaml")
 		if err != nil {

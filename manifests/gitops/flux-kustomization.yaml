@@ -11,3 +11,7 @@ spec:
     kind: EtcdBackup
     failed: *failed
     current: *current
+  - apiVersion: quorate.dev/v1alpha1
+    kind: ExternalEtcdBackup
+    failed: *failed
+    current: *current

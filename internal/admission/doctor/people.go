@@ -17,7 +17,7 @@ func reaching() []Power {
 	return []Power{
 		{What: "restore clusters", by: []rbacv1.PolicyRule{allow("quorate.dev", []string{"etcds", "talosclusters"}, []string{"override"})}},
 		{What: "trigger Node drains and backups", by: []rbacv1.PolicyRule{
-			allow("quorate.dev", []string{"talosclusters", "talosmachines", "talosetcdbackups"}, change)}},
+			allow("quorate.dev", []string{"talosclusters", "talosmachines", "talosetcdbackups", "externaletcdbackups"}, change)}},
 	}
 }
 

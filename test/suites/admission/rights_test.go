@@ -37,6 +37,9 @@ var granted = map[string]string{
 	"talosoperations/status.quorate.dev":  "get patch update",
 	"etcds/scale.quorate.dev":             "get patch update",
 
+	"externaletcdbackups.quorate.dev":        "get list patch update watch",
+	"externaletcdbackups/status.quorate.dev": "get patch update",
+
 	"admissionrules.quorate.dev":        "list watch",
 	"admissionrules/status.quorate.dev": "update",
 	"namespaces.":                       "get list watch",
@@ -64,15 +67,16 @@ var granted = map[string]string{
 	"volumeattachments.storage.k8s.io": "list",
 	"leases.coordination.k8s.io":       "create get update",
 
-	"validatingwebhookconfigurations.admissionregistration.k8s.io/quorate-gate":   "get patch",
-	"customresourcedefinitions.apiextensions.k8s.io/admissionrules.quorate.dev":   "get",
-	"customresourcedefinitions.apiextensions.k8s.io/etcds.quorate.dev":            "get",
-	"customresourcedefinitions.apiextensions.k8s.io/talosclusters.quorate.dev":    "get",
-	"customresourcedefinitions.apiextensions.k8s.io/talosmachines.quorate.dev":    "get",
-	"customresourcedefinitions.apiextensions.k8s.io/talosetcdbackups.quorate.dev": "get",
-	"customresourcedefinitions.apiextensions.k8s.io/etcdbackups.quorate.dev":      "get",
-	"customresourcedefinitions.apiextensions.k8s.io/etcdoperations.quorate.dev":   "get",
-	"customresourcedefinitions.apiextensions.k8s.io/talosoperations.quorate.dev":  "get",
+	"validatingwebhookconfigurations.admissionregistration.k8s.io/quorate-gate":      "get patch",
+	"customresourcedefinitions.apiextensions.k8s.io/admissionrules.quorate.dev":      "get",
+	"customresourcedefinitions.apiextensions.k8s.io/etcds.quorate.dev":               "get",
+	"customresourcedefinitions.apiextensions.k8s.io/talosclusters.quorate.dev":       "get",
+	"customresourcedefinitions.apiextensions.k8s.io/talosmachines.quorate.dev":       "get",
+	"customresourcedefinitions.apiextensions.k8s.io/talosetcdbackups.quorate.dev":    "get",
+	"customresourcedefinitions.apiextensions.k8s.io/etcdbackups.quorate.dev":         "get",
+	"customresourcedefinitions.apiextensions.k8s.io/etcdoperations.quorate.dev":      "get",
+	"customresourcedefinitions.apiextensions.k8s.io/talosoperations.quorate.dev":     "get",
+	"customresourcedefinitions.apiextensions.k8s.io/externaletcdbackups.quorate.dev": "get",
 
 	// It keeps the controller's name in them true, wherever it is installed, and renews what
 	// protects the definitions.
