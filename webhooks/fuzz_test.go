@@ -41,7 +41,10 @@ func (s *strict) LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error) {
 
 // malformed tells what a rule must never be asked about.
 func malformed(r *cel.Request) error {
-	kinds := map[string]string{"etcds": "Etcd", "talosclusters": "TalosCluster", "talosmachines": "TalosMachine", "talosetcdbackups": "TalosEtcdBackup", "talosoperations": "TalosOperation"}
+	kinds := map[string]string{
+		"etcds": "Etcd", "talosclusters": "TalosCluster", "talosmachines": "TalosMachine", "talosetcdbackups": "TalosEtcdBackup", "talosoperations": "TalosOperation",
+		"externaletcdbackups": "ExternalEtcdBackup",
+	}
 	subresources := map[string]bool{cel.Main: true, cel.Status: true, cel.Scale: r.Resource == "etcds"}
 	operations := map[cel.Operation]bool{cel.Create: true, cel.Update: true, cel.Delete: true}
 	switch {
