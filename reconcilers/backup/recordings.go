@@ -10,34 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 )
-
-// budgets are for each kind of backup, so that no editor of a namespace can stop the recording of a control plane.
-var budgets = map[string]*recorder.Budget{
-	etcdKind: {
-		Memory:         recorder.Limit{All: 128 << 20, PerNamespace: 64 << 20},
-		Disk:           recorder.Limit{All: 2 << 30, PerNamespace: 512 << 20},
-		Uploads:        recorder.Limit{All: 4, PerNamespace: 1},
-		LargeResponses: recorder.Limit{All: 2, PerNamespace: 1},
-		Pool:           snapshot.Etcds,
-	},
-	externalKind: {
-		Memory:         recorder.Limit{All: 64 << 20, PerNamespace: 64 << 20},
-		Disk:           recorder.Limit{All: 2 << 30, PerNamespace: 1 << 30},
-		Uploads:        recorder.Limit{All: 4, PerNamespace: 2},
-		LargeResponses: recorder.Limit{All: 1, PerNamespace: 1},
-		Pool:           snapshot.Etcds,
-	},
-	talosKind: {
-		Memory:         recorder.Limit{All: 64 << 20, PerNamespace: 32 << 20},
-		Disk:           recorder.Limit{All: 2 << 30, PerNamespace: 1 << 30},
-		Uploads:        recorder.Limit{All: 2, PerNamespace: 1},
-		LargeResponses: recorder.Limit{All: 1, PerNamespace: 1},
-		Pool:           snapshot.Talos,
-	},
-}
 
 // drainTimeout bounds the last upload of a recording. It is shorter than a pod's grace period.
 const drainTimeout = 5 * time.Second

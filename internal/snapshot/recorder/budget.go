@@ -22,6 +22,8 @@ var (
 type Budget struct {
 	// Memory is in bytes. Each recording takes its MaxResponse.
 	Memory Limit
+	// Shared, if it is set, has the recordings for which Memory has no room.
+	Shared *Shared
 	// Disk is for segments that wait for their upload, in bytes.
 	Disk Limit
 	// Uploads is how many large segments are uploaded at once. Each takes 8 MiB of memory.
@@ -31,6 +33,18 @@ type Budget struct {
 	// Pool, if it is set, also counts the disk space.
 	Pool *snapshot.Pool
 }
+
+// Shared is the memory of recordings that reserve none for their responses. Most responses are small, so many
+// more recordings fit, but others can delay a large one.
+type Shared struct {
+	// Memory is in bytes. Each recording takes sharedRecording.
+	Memory Limit
+	// Responses is how many responses beyond smallResponse are received at once. Each takes up to DefaultMaxResponse.
+	Responses Limit
+}
+
+// sharedRecording covers a recording's connections, its buffers and a smallResponse.
+const sharedRecording = 1 << 20
 
 // Limit is an amount that namespaces share.
 type Limit struct {
@@ -70,14 +84,20 @@ func (l *Limit) release(namespace string, amount int64) {
 	}
 }
 
-func (b *Budget) takeMemory(namespace string, bytes int64) (release func(), _ error) {
+func (b *Budget) takeMemory(namespace string, bytes int64) (release func(), isShared bool, _ error) {
 	if b == nil {
-		return func() {}, nil
+		return func() {}, false, nil
 	}
-	if exceeded := b.Memory.take(namespace, bytes); exceeded != "" {
-		return nil, fmt.Errorf("%w: this one needs %s, and %s", ErrNoMemory, format.Bytes(bytes), exceeded)
+	from := &b.Memory
+	exceeded := from.take(namespace, bytes)
+	if isShared = exceeded != "" && b.Shared != nil; isShared {
+		from, bytes = &b.Shared.Memory, sharedRecording
+		exceeded = from.take(namespace, bytes)
 	}
-	return func() { b.Memory.release(namespace, bytes) }, nil
+	if exceeded != "" {
+		return nil, false, fmt.Errorf("%w: this one needs %s, and %s", ErrNoMemory, format.Bytes(bytes), exceeded)
+	}
+	return func() { from.release(namespace, bytes) }, isShared, nil
 }
 
 func (b *Budget) takeDisk(namespace, dir string, bytes int64) error {
@@ -121,6 +141,10 @@ func (b *Budget) awaitLargeResponse(ctx context.Context, namespace string) (rele
 		return func() {}, nil
 	}
 	return b.LargeResponses.awaitTurn(ctx, namespace, "large watch responses")
+}
+
+func (b *Budget) awaitSharedResponse(ctx context.Context, namespace string) (release func(), _ error) {
+	return b.Shared.Responses.awaitTurn(ctx, namespace, "watch responses")
 }
 
 func (l *Limit) awaitTurn(ctx context.Context, namespace, what string) (release func(), _ error) {

@@ -79,6 +79,8 @@ type Config struct {
 	// NotBefore is the latest time in the store's segments. A new chain sorts after them even if the clock was set back.
 	NotBefore time.Time
 
+	// isShared is set if the recording belongs to Budget.Shared.
+	isShared bool
 	// clockOffset is added to the wall clock. A simulated clock cannot be set otherwise.
 	clockOffset func() time.Duration
 }
@@ -147,10 +149,11 @@ func (s signal) send() {
 // Start begins to record. It fails only with ErrNoMemory. The caller must call Close.
 func Start(c Config) (*Recorder, error) {
 	c.MaxResponse, c.Archive.Scratch = cmp.Or(c.MaxResponse, DefaultMaxResponse), cmp.Or(c.Archive.Scratch, os.TempDir())
-	release, err := c.Budget.takeMemory(c.Archive.Owner.Namespace, int64(max(c.MaxResponse, DefaultMaxResponse)))
+	release, isShared, err := c.Budget.takeMemory(c.Archive.Owner.Namespace, int64(max(c.MaxResponse, DefaultMaxResponse)))
 	if err != nil {
 		return nil, err
 	}
+	c.isShared = isShared
 	_ = disk.Sweep(c.Archive.Scratch, filePrefix) // What a killed process left only takes room.
 	ctx, cancel := context.WithCancelCause(context.Background())
 	r := &Recorder{

@@ -408,6 +408,28 @@ func TestLargeResponseWaitsForATurn(t *testing.T) {
 	})
 }
 
+func TestRecordingWithoutItsOwnMemoryWaitsOnlyForLargerResponses(t *testing.T) {
+	shared := &Shared{Memory: Limit{All: sharedRecording, PerNamespace: sharedRecording}, Responses: Limit{All: 1, PerNamespace: 1}}
+	b := &Budget{Shared: shared, Disk: Limit{All: 1 << 30, PerNamespace: 1 << 30}, Uploads: Limit{All: 1, PerNamespace: 1}}
+	simulate(t, b, func(w *world) {
+		if _, err := Start(w.config); !errors.Is(err, ErrNoMemory) {
+			w.t.Errorf("a second recording gives %v", err)
+		}
+		release, err := b.awaitSharedResponse(w.t.Context(), "bank")
+		must(w.t, err)
+		w.put(3, strings.Repeat("v", smallResponse/2))
+		w.put(1, strings.Repeat("v", smallResponse+1))
+		w.pass(time.Minute)
+		w.has("1-1, 1-2, 2-5", nil)
+		release()
+		w.pass(2 * interval)
+		w.has("1-1, 1-2, 2-5, 5-6 late", nil)
+	})
+	if shared.Memory.used+shared.Responses.used != 0 {
+		t.Error("the shared memory was not released")
+	}
+}
+
 func TestSlowResponseLosesItsTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
@@ -447,7 +469,7 @@ func TestMemoryIsShared(t *testing.T) {
 	for i, c := range []struct{ namespace, want string }{
 		{"shop", ""}, {"shop", ""}, {"shop", "of this namespace are limited to 4"}, {"bank", ""}, {"mill", "of all namespaces are limited to 6"},
 	} {
-		if _, err := b.takeMemory(c.namespace, 2<<20); (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, ErrNoMemory) || !strings.Contains(err.Error(), c.want)) {
+		if _, _, err := b.takeMemory(c.namespace, 2<<20); (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, ErrNoMemory) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("recording %d: got %v, want %q", i, err, c.want)
 		}
 	}

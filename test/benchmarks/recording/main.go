@@ -1,7 +1,7 @@
 // Command recording measures what a continuous backup costs: the latency of etcd's writes, and the manager's
 // memory with many recording Etcds. It prints JSON for test/benchmarks/runner.
 //
-// BENCH_ROUNDS, BENCH_SECONDS and BENCH_ETCDS make a run smaller. 0 rounds or 0 Etcds skip that part.
+// BENCH_ROUNDS, BENCH_SECONDS, BENCH_ETCDS and BENCH_FLEET make a run smaller. 0 rounds, Etcds or backups skip that part.
 package main
 
 import (
@@ -21,7 +21,8 @@ type samples struct {
 	Watched  []float64 `json:"watched"`
 	Etcds    int       `json:"etcds"`
 	// Peak is the resident memory of the manager and its workers, in MiB.
-	Peak float64 `json:"peak"`
+	Peak  float64 `json:"peak"`
+	Fleet fleet   `json:"fleet"`
 }
 
 func main() {
@@ -54,8 +55,15 @@ func run(ctx context.Context) error {
 		}
 	}
 	if s.Etcds > 0 {
-		if err := s.measureMemory(ctx, dir, 3*period); err != nil {
+		s.Peak, err = withInstallation(ctx, dir, func(ctx context.Context, in installation) error { return s.recordEtcds(ctx, in, 3*period) })
+		if err != nil {
 			return fmt.Errorf("measure the memory: %w", err)
+		}
+	}
+	if s.Fleet.Size = setting("BENCH_FLEET", 250); s.Fleet.Size > 0 {
+		s.Fleet.Peak, err = withInstallation(ctx, dir, func(ctx context.Context, in installation) error { return s.Fleet.measure(ctx, in, dir) })
+		if err != nil {
+			return fmt.Errorf("measure the fleet: %w", err)
 		}
 	}
 	return json.NewEncoder(os.Stdout).Encode(s)

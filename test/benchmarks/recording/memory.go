@@ -35,7 +35,7 @@ metadata: {name: standard, annotations: {storageclass.kubernetes.io/is-default-c
 provisioner: kubernetes.io/host-path
 `
 
-// tenant takes a namespace, the store's endpoint and bucket, an identity, and the store's credentials.
+// tenant takes a namespace, the store's endpoint and bucket, an identity, and the store's credentials. So does tenantEtcd.
 const tenant = `---
 apiVersion: v1
 kind: Namespace
@@ -45,7 +45,9 @@ apiVersion: v1
 kind: Secret
 metadata: {namespace: %[1]s, name: vault}
 stringData: {identity: %[4]q, accessKeyID: %[5]q, secretAccessKey: %[6]q}
----
+`
+
+const tenantEtcd = tenant + `---
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata: {namespace: %[1]s, name: main}
@@ -62,52 +64,75 @@ spec:
   continuous: {interval: 5s}
 `
 
-// measureMemory follows the manager from the creation of the Etcds until it has uploaded the last of their writes.
-func (s *samples) measureMemory(ctx context.Context, dir string, period time.Duration) (err error) {
+// installation is a manager with the chart's memory limit, and a store.
+type installation struct {
+	*world.World
+	admin    client.Client
+	endpoint string
+	identity *age.X25519Identity
+}
+
+// withInstallation returns the manager's peak memory during use, in MiB.
+func withInstallation(ctx context.Context, dir string, use func(context.Context, installation) error) (peak float64, err error) {
 	log.SetLogger(log.Log.WithSink(log.NullLogSink{}))
 	w, err := world.Start(ctx, world.Options{Cluster: cluster.Options{ControllerManager: true}, Nodes: true, Controllers: true})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer func() { err = errors.Join(err, w.Stop()) }()
 	net.DefaultResolver = wrap.Resolver(w.Nodes.DNS())
 	// Only the manager gets the chart's GOMEMLIMIT.
 	if err := errors.Join(w.StopManagers(ctx), os.Setenv("GOMEMLIMIT", "440MiB"), w.StartManagers(ctx), os.Unsetenv("GOMEMLIMIT")); err != nil {
-		return err
+		return 0, err
 	}
 	binary, err := s3.Binary(ctx, os.Stderr)
 	if err != nil {
-		return err
+		return 0, err
+	}
+	if dir, err = os.MkdirTemp(dir, "store"); err != nil {
+		return 0, err
 	}
 	server, err := s3.Start(ctx, binary, dir)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer func() { err = errors.Join(err, server.Stop()) }()
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	scheme, err := etcd.Scheme()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	admin, err := client.New(w.AdminConfig(), client.Options{Scheme: scheme})
 	if err != nil {
-		return err
+		return 0, err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
-	peak := watchMemory(ctx, w.Managers()[0].PID())
-	defer func() { cancel(); s.Peak = <-peak }()
-	manifests, revisions := storageClass, make([]int64, s.Etcds)
-	for i := range s.Etcds {
-		manifests += fmt.Sprintf(tenant, namespaceOf(i), server.Endpoint, s3.Bucket, identity, s3.AccessKeyID, s3.SecretAccessKey)
+	watched := watchMemory(ctx, w.Managers()[0].PID())
+	err = use(ctx, installation{w, admin, server.Endpoint, identity})
+	cancel()
+	return <-watched, err
+}
+
+// addTenants applies a template for each of the first tenants.
+func (in installation) addTenants(ctx context.Context, template string, count int) error {
+	manifests := storageClass
+	for i := range count {
+		manifests += fmt.Sprintf(template, namespaceOf(i), in.endpoint, s3.Bucket, in.identity, s3.AccessKeyID, s3.SecretAccessKey)
 	}
-	if err := cluster.Until(ctx, "the objects to be created", func(ctx context.Context) error { return w.Apply(ctx, manifests) }); err != nil {
+	return cluster.Until(ctx, "the objects to be created", func(ctx context.Context) error { return in.Apply(ctx, manifests) })
+}
+
+// recordEtcds creates the Etcds, and waits until the last of their writes is uploaded.
+func (s *samples) recordEtcds(ctx context.Context, in installation, period time.Duration) error {
+	if err := in.addTenants(ctx, tenantEtcd, s.Etcds); err != nil {
 		return err
 	}
-	if err := awaitRecorded(ctx, admin, revisions); err != nil {
+	revisions := make([]int64, s.Etcds)
+	if err := in.awaitRecorded(ctx, &v1alpha1.EtcdBackup{}, revisions); err != nil {
 		return err
 	}
 	var writers errgroup.Group
@@ -117,7 +142,7 @@ func (s *samples) measureMemory(ctx context.Context, dir string, period time.Dur
 	if err := writers.Wait(); err != nil {
 		return err
 	}
-	return awaitRecorded(ctx, admin, revisions)
+	return in.awaitRecorded(ctx, &v1alpha1.EtcdBackup{}, revisions)
 }
 
 func namespaceOf(i int) string { return fmt.Sprintf("tenant-%d", i) }
@@ -145,11 +170,11 @@ func load(ctx context.Context, namespace string, period time.Duration) (revision
 }
 
 // awaitRecorded waits until each backup records, and can restore at least its revision.
-func awaitRecorded(ctx context.Context, admin client.Client, revisions []int64) error {
+func (in installation) awaitRecorded(ctx context.Context, kind v1alpha1.Backup, revisions []int64) error {
 	for i, revision := range revisions {
 		err := cluster.UntilStable(ctx, "the recording in "+namespaceOf(i), func(ctx context.Context) error {
-			var b v1alpha1.EtcdBackup
-			if err := admin.Get(ctx, client.ObjectKey{Namespace: namespaceOf(i), Name: "main"}, &b); err != nil {
+			b := kind.DeepCopyObject().(v1alpha1.Backup)
+			if err := in.admin.Get(ctx, client.ObjectKey{Namespace: namespaceOf(i), Name: "main"}, b); err != nil {
 				return err
 			}
 			s := b.BackupStatus()

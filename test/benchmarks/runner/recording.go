@@ -20,6 +20,11 @@ func recordingRows(ctx context.Context) (rows []Row, _ error) {
 		Recorded, Watched []float64
 		Etcds             int
 		Peak              float64
+		Fleet             struct {
+			Size       int
+			Tenth, All struct{ CPU, Memory []float64 }
+			Peak       float64
+		}
 	}
 	if err := json.Unmarshal(out, &s); err != nil {
 		return nil, fmt.Errorf("read what test/benchmarks/recording prints: %w", err)
@@ -31,6 +36,12 @@ func recordingRows(ctx context.Context) (rows []Row, _ error) {
 	}
 	if s.Etcds > 0 {
 		rows = append(rows, against(fmt.Sprintf("recording, %d Etcds, the manager's peak memory", s.Etcds), "MiB", []float64{s.Peak}, managerMiB))
+	}
+	if f := s.Fleet; f.Size > 0 {
+		name, tenth := fmt.Sprintf("recording, a fleet of %d, the manager's ", f.Size), fmt.Sprint("a fleet of ", f.Size/10)
+		cpu := compare(name+"CPU usage", "millicores", tenth, lower, f.All.CPU, f.Tenth.CPU)
+		cpu.Goal = 11
+		rows = append(rows, against(name+"peak memory", "MiB", []float64{f.Peak}, managerMiB), compare(name+"memory", "MiB", tenth, lower, f.All.Memory, f.Tenth.Memory), cpu)
 	}
 	return rows, nil
 }

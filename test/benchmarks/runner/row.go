@@ -30,9 +30,10 @@ func (r Row) goal() string {
 	if r.Goal == 0 {
 		return "-"
 	}
-	reached, sign := r.Ratio <= r.Goal, "at most"
+	middle := (r.Spread[0] + r.Spread[1]) / 2 // A goal is not reached while most of the spread misses it.
+	reached, sign := max(r.Ratio, middle) <= r.Goal, "at most"
 	if r.Better == higher {
-		reached, sign = r.Ratio >= r.Goal, "at least"
+		reached, sign = min(r.Ratio, middle) >= r.Goal, "at least"
 	}
 	word := "missed"
 	if reached {
