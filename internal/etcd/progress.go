@@ -14,6 +14,8 @@ import (
 type Progress struct {
 	ProbeResult
 	Version string
+	// Quota is in bytes. etcd 3.5 does not report it, and is assumed to be half full.
+	Quota int64
 	// IsCorrupt is set while the cluster has the CORRUPT alarm.
 	IsCorrupt bool
 	Term      uint64
@@ -48,7 +50,7 @@ func ReadProgress(ctx context.Context, o Options) (Progress, error) {
 		return Progress{}, ErrTooManyMembers
 	}
 	return Progress{
-		ProbeResult: resultOf(second, list.Members), Version: second.Version, Term: second.RaftTerm,
+		ProbeResult: resultOf(second, list.Members), Version: second.Version, Term: second.RaftTerm, Quota: cmp.Or(second.DbSizeQuota, 2*second.DbSize),
 		IsCorrupt: slices.ContainsFunc(second.Errors, func(alarm string) bool { return strings.Contains(alarm, etcdserverpb.AlarmType_CORRUPT.String()) }),
 		MinOffset: int64(first.RaftAppliedIndex) - second.Header.Revision,
 		MaxOffset: int64(max(second.RaftIndex, second.RaftAppliedIndex)) - first.Header.Revision,

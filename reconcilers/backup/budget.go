@@ -11,7 +11,8 @@ import (
 const (
 	// defaultMemory is the GOMEMLIMIT that the chart derives from the manager's default limit.
 	defaultMemory = 440 << 20
-	// baseMemory is for the controllers, and for the recordings that have their own memory.
+	// baseMemory is for the controllers, and for the recordings that have their own memory. It covers their usual
+	// use, which is far below what they reserve.
 	baseMemory = 200 << 20
 )
 

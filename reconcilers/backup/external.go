@@ -28,6 +28,9 @@ import (
 // replacedFor is how long a condition reports that the cluster was replaced.
 const replacedFor = 24 * time.Hour
 
+// emptiedFactor allows for the keys that clients write again at once after all were deleted.
+const emptiedFactor = 10
+
 // externalSubject is the cluster of an ExternalEtcdBackup.
 type externalSubject struct {
 	*backupCycle
@@ -153,11 +156,11 @@ func (c *externalSubject) sources(_ context.Context, meta *snapshot.Meta) (all [
 	return all, nil
 }
 
-// pinned are the snapshots of earlier histories, and those with keys while all keys are deleted.
+// pinned are the snapshots of earlier histories, and those from before nearly all keys were deleted.
 func (c *externalSubject) pinned(context.Context) (map[string]bool, error) {
 	names := map[string]bool{}
 	for _, e := range c.seen.Whole {
-		names[e.Name] = e.EtcdUID != c.cluster.history.id || e.Keys > 0 && c.seen.Whole[0].Keys == 0
+		names[e.Name] = e.EtcdUID != c.cluster.history.id || e.Keys > emptiedFactor*c.seen.Whole[0].Keys
 	}
 	return names, nil
 }
@@ -167,8 +170,11 @@ func (c *externalSubject) watched() (watched, bool) {
 	if h.id == "" {
 		return watched{}, false
 	}
-	w := watched{source: changes.Source{EtcdUID: h.id, EtcdClusterID: string(etcd.FormatID(h.clusterID))}, identity: h.id, quota: defaultQuota}
-	w.onReplaced = func(error) {
+	w := watched{
+		source: changes.Source{EtcdUID: h.id, EtcdClusterID: string(etcd.FormatID(h.clusterID))}, identity: h.id,
+		quota: max(defaultQuota, c.cluster.quota), mismatch: c.cluster.corruptAt.Truncate(time.Second),
+	}
+	w.onReplaced = func() {
 		t.update(func(s *tracked) { s.history.isContradicted = s.history.isContradicted || s.history.id == h.id })
 	}
 	w.sources = func(context.Context) (all []recorder.Source, _ error) {
@@ -204,7 +210,7 @@ func outdatedText(s tracked) string {
 	switch {
 	case s.failure != nil: // Ready reports it.
 	case len(s.strangers) > 0:
-		return "Another cluster responds at " + conditions.List(s.strangers, maxNamed) + ", and is not backed up." + remedy
+		return "Another cluster, or a member that has lost data, responds at " + conditions.List(s.strangers, maxNamed) + ", and is not backed up." + remedy
 	case s.hasLeftEndpoints:
 		return "No member responds at spec.endpoints. Backups continue, but would stop after a restore." + remedy
 	}

@@ -76,11 +76,11 @@ func TestEarlierHistoriesAreKeptAndReported(t *testing.T) {
 	}
 }
 
-func TestSnapshotsWithoutKeysDisplaceNoOthers(t *testing.T) {
+func TestNearlyEmptySnapshotsDisplaceNoOthers(t *testing.T) {
 	s := newExternalShelf(t)
-	withKeys := s.keepOf("current", 3*time.Hour, 9)
-	s.keepOf("current", 2*time.Hour, 0)
-	s.expectListed(s.keepOf("current", time.Hour, 0), withKeys)
+	withKeys := s.keepOf("current", 3*time.Hour, 900)
+	s.keepOf("current", 2*time.Hour, 5)
+	s.expectListed(s.keepOf("current", time.Hour, 5), withKeys)
 }
 
 func TestNothingIsPrunedUnderTheCorruptAlarm(t *testing.T) {

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -44,7 +46,7 @@ func historyOf(newest *Entry) history {
 }
 
 func newHistory(id string, p etcd.Progress, now time.Time) history {
-	return history{id: id, clusterID: p.ClusterID, revision: p.Revision, External: snapshot.External{Since: now.UTC(), RaftTerm: p.Term, RaftOffset: p.MinOffset}}
+	return history{id: id, clusterID: p.ClusterID, revision: p.Revision, External: snapshot.External{Since: now.UTC(), RaftTerm: p.Term, RaftOffset: math.MinInt64}}
 }
 
 // check returns errReplaced unless p continues the history. p must have been read after all that h has seen.
@@ -65,7 +67,12 @@ func (h history) check(p etcd.Progress) error {
 func (h *history) advance(p etcd.Progress) {
 	h.revision = max(h.revision, p.Revision)
 	h.RaftTerm = max(h.RaftTerm, p.Term)
-	h.RaftOffset = max(h.RaftOffset, p.MinOffset)
+}
+
+// advanceOffset takes the lowest offset, because a member that has lost revisions has a higher one than the healthy members.
+func (h *history) advanceOffset(members []response) {
+	lowest := slices.MinFunc(members, func(a, b response) int { return cmp.Compare(a.MinOffset, b.MinOffset) })
+	h.RaftOffset = max(h.RaftOffset, lowest.MinOffset)
 }
 
 // response is what the member at a URL has reported.

@@ -148,7 +148,7 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 	started, err := recorder.Start(config)
 	if err != nil {
 		return trouble{reason: v1alpha1.ReasonRecordingLimit, text: "Changes are not recorded: " + conditions.Sentence(err) +
-			" Raise the manager's memory limit, or remove spec.continuous from another backup. " + retrying}
+			" Raise the manager's memory limit and GOMEMLIMIT, or remove spec.continuous from another backup. " + retrying}
 	}
 	r.settings = c.settings(w)
 	r.locked(func() {

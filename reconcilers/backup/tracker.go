@@ -44,6 +44,8 @@ type tracked struct {
 	memberURLs  []string
 	// usable are the URLs to read from, with the leader's last.
 	usable []string
+	// corruptAt is when the CORRUPT alarm was last seen. Earlier snapshots may have wrong data.
+	corruptAt time.Time
 
 	// The fields below are from the last survey.
 
@@ -56,6 +58,7 @@ type tracked struct {
 	// isComplete is set if every member has responded.
 	isComplete bool
 	isCorrupt  bool
+	quota      int64
 }
 
 // outline changes whenever a reconcile has something to do.
@@ -104,11 +107,15 @@ func (s tracked) after(all []response, known history, newID string, now time.Tim
 		s.failure, s.isComplete = errors.Join(failures...), false
 		return s
 	}
+	s.history.advanceOffset(members)
+	if members[0].IsCorrupt {
+		s.corruptAt = now
+	}
 	return s.withMembers(members, all)
 }
 
 func (s tracked) withMembers(members, asked []response) tracked {
-	s.failure, s.isCorrupt = nil, members[0].IsCorrupt
+	s.failure, s.isCorrupt, s.quota = nil, members[0].IsCorrupt, members[0].Quota
 	s.memberURLs = voterURLs(members[0].Members, s.endpoints[0])
 	s.hasLeftEndpoints = !members[0].isInSpec && !slices.ContainsFunc(s.endpoints, func(url string) bool { return slices.Contains(s.memberURLs, url) })
 

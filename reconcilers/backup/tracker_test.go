@@ -43,7 +43,7 @@ func (h hosts) read(_ context.Context, o etcd.Options) (etcd.Progress, error) {
 	if c == nil {
 		return etcd.Progress{}, etcd.ErrUnreached
 	}
-	p := etcd.Progress{Version: c.version, IsCorrupt: c.isCorrupt, Term: c.term, MinOffset: c.index - c.revision, MaxOffset: c.index - c.revision}
+	p := etcd.Progress{Version: c.version, Quota: 8 << 30, IsCorrupt: c.isCorrupt, Term: c.term, MinOffset: c.index - c.revision, MaxOffset: c.index - c.revision}
 	p.ProbeResult = etcd.ProbeResult{ClusterID: c.id, MemberID: uint64(name[0]), Leader: 'a', Revision: c.revision}
 	for _, member := range slices.Sorted(maps.Keys(h)) {
 		if h[member] == c {
@@ -156,5 +156,27 @@ func TestVoterURLsKeepTLS(t *testing.T) {
 	}
 	if got := voterURLs(members, "https://c:2379"); !slices.Equal(got, []string{"https://a:2379"}) {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestMemberThatHasLostRevisionsEndsNoHistory(t *testing.T) {
+	healthy, damaged := newOutsideCluster(1), newOutsideCluster(1)
+	healthy.index, healthy.revision = 103, 100
+	damaged.index, damaged.revision = 103, 90
+	following := hosts{"a": damaged, "b": healthy}.track(t, "a", "b")
+	first := following.get()
+	if s := following.survey(t.Context(), func(*tracked) {}); s.history.id != first.history.id || !slices.Equal(s.usable, urlsAt("b")) {
+		t.Errorf("the second survey gives %+v", s)
+	}
+}
+
+func TestRecordingLearnsOfTheQuotaAndOfCorruption(t *testing.T) {
+	c := newOutsideCluster(1)
+	c.isCorrupt = true
+	following := hosts{"a": c}.track(t, "a")
+	c.isCorrupt = false
+	following.refresh(t.Context())
+	if w, _ := (&externalSubject{backupCycle: &backupCycle{}, cluster: following.get()}).watched(); w.mismatch.IsZero() || w.quota != 8<<30 {
+		t.Errorf("the last mismatch is at %s, and the quota is %d", w.mismatch, w.quota)
 	}
 }

@@ -122,5 +122,3 @@ func describeDiff(b *v1alpha1.EtcdBackup, from, to snapshot.Meta) string {
 	revision := strconv.FormatInt(common, 10)
 	return fmt.Sprintf("To list the keys that differ, run %q.", shell.Command(append(args, "--revision", revision, "--to-revision", revision)...))
 }
-
-// Quorate does not compare the data of a Talos control plane, so it has no versions.

@@ -40,7 +40,7 @@ type watched struct {
 	mismatch   time.Time
 	sources    func(context.Context) ([]recorder.Source, error)
 	mayWrite   func(context.Context, store.Store) error
-	onReplaced func(error)
+	onReplaced func()
 }
 
 func (r *Reconciler) member(name string, o etcd.Options) recorder.Source {

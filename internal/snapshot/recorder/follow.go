@@ -44,7 +44,7 @@ func (r *Recorder) follow(ctx context.Context) {
 		began := time.Now()
 		err := w.attempt(ctx, r)
 		if r.config.OnReplaced != nil && (errors.Is(err, errSetBack) || errors.Is(err, errDiverged)) {
-			r.config.OnReplaced(err)
+			r.config.OnReplaced()
 		}
 		r.locked(func() {
 			if r.state.WatchError = err; isGap(err) || errors.Is(err, errHeld) {

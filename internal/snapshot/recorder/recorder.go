@@ -74,7 +74,7 @@ type Config struct {
 	// MayWrite is called before each upload, and puts it off with an error.
 	MayWrite func(context.Context, store.Store) error
 	// OnReplaced is called when etcd contradicts the recording, before the next connection.
-	OnReplaced func(error)
+	OnReplaced func()
 	Budget     *Budget
 	// NotBefore is the latest time in the store's segments. A new chain sorts after them even if the clock was set back.
 	NotBefore time.Time
