@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"math/big"
 	"net"
@@ -105,4 +106,18 @@ func (a *Authority) sign(template *x509.Certificate) ([]byte, *ecdsa.PrivateKey,
 
 func encode(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+}
+
+// Write writes NAME.crt and NAME.key.
+func (p Pair) Write(dir, name string) error {
+	return errors.Join(write(dir, name+".crt", p.Certificate), write(dir, name+".key", p.Key))
+}
+
+// Write writes the authority's own NAME.crt and NAME.key.
+func (a *Authority) Write(dir, name string) error {
+	key, err := x509.MarshalPKCS8PrivateKey(a.key)
+	if err != nil {
+		return fmt.Errorf("encode the authority's key: %w", err)
+	}
+	return Pair{Certificate: a.PEM, Key: encode("PRIVATE KEY", key)}.Write(dir, name)
 }

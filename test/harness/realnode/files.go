@@ -56,7 +56,7 @@ func newFiles(claim *claim, nodes int) (*files, error) {
 		return nil, fmt.Errorf("read the templates: %w", err)
 	}
 	f := &files{nodes: nodes, claim: claim, authority: authority, templates: templates}
-	folders := []string{planeName, "images"}
+	folders := []string{planeName + "/pki/etcd", "images"}
 	for number := 1; number <= nodes; number++ {
 		folders = append(folders, nodeName(number)+"/cni")
 	}
@@ -129,6 +129,9 @@ func (f *files) plane() error {
 		if err := f.pair(v.Dir, name, subject); err != nil {
 			return err
 		}
+	}
+	if err := writeEtcdCertificates(filepath.Join(v.Dir, "pki")); err != nil {
+		return err
 	}
 	_, err := f.kubeconfig(v.Dir, "admin", "https://"+planeAddress+":6443")
 	return err

@@ -52,7 +52,7 @@ func (c *Cluster) LoadProduct(ctx context.Context, source, name string) (string,
 // LoadEtcd brings etcd's image of the newest release of a minor, such as 3.7, to every node,
 // under the name that etcd publishes it by. It answers the release, such as 3.7.3.
 func (c *Cluster) LoadEtcd(ctx context.Context, minor string) (string, error) {
-	folder, err := c.tools.build(ctx, c.options, "--etcd", minor)
+	folder, err := c.EtcdPrograms(ctx, minor)
 	if err != nil {
 		return "", err
 	}

@@ -14,18 +14,31 @@ table ip silence {
 }
 N
 
-etcd --data-dir=etcd --unsafe-no-fsync --listen-peer-urls=http://127.0.0.1:2380 \
-  --listen-client-urls=http://127.0.0.1:2379 --advertise-client-urls=http://127.0.0.1:2379 >etcd.log 2>&1 &
-# It has no kube-proxy, hence the aggregator's routing: webhooks are reached at their pods.
-kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address={{.Plane}} \
-  --tls-cert-file=apiserver.crt --tls-private-key-file=apiserver.key --client-ca-file=ca.crt \
-  --kubelet-client-certificate=admin.crt --kubelet-client-key=admin.key --kubelet-certificate-authority=ca.crt \
-  --kubelet-preferred-address-types=InternalIP --enable-aggregator-routing \
-  --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=accounts.crt \
-  --service-account-signing-key-file=accounts.key --service-cluster-ip-range={{.Services}} \
-  --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction --allow-privileged >kube-apiserver.log 2>&1 &
-until kubectl --kubeconfig=admin.kubeconfig get --raw /readyz >/dev/null 2>&1; do sleep 0.5; done
-kube-controller-manager --kubeconfig=admin.kubeconfig --root-ca-file=ca.crt --leader-elect=false \
-  --service-account-private-key-file=accounts.key --use-service-account-credentials >kube-controller-manager.log 2>&1 &
-kube-scheduler --kubeconfig=admin.kubeconfig --leader-elect=false >kube-scheduler.log 2>&1 &
-wait -n   # without one of them there is no control plane
+while :; do
+  # etcd has the ports and the certificates that kubeadm gives it.
+  etcd --name={{.Name}} --data-dir=etcd --unsafe-no-fsync --initial-cluster={{.Name}}=https://{{.Plane}}:2380 \
+    --listen-peer-urls=https://{{.Plane}}:2380 --initial-advertise-peer-urls=https://{{.Plane}}:2380 \
+    --listen-client-urls=https://127.0.0.1:2379,https://{{.Plane}}:2379 --advertise-client-urls=https://{{.Plane}}:2379 \
+    --listen-metrics-urls=http://127.0.0.1:2381 \
+    --client-cert-auth --trusted-ca-file=pki/etcd/ca.crt --cert-file=pki/etcd/server.crt --key-file=pki/etcd/server.key \
+    --peer-client-cert-auth --peer-trusted-ca-file=pki/etcd/ca.crt --peer-cert-file=pki/etcd/peer.crt \
+    --peer-key-file=pki/etcd/peer.key >>etcd.log 2>&1 &
+  # It has no kube-proxy, hence the aggregator's routing: webhooks are reached at their pods.
+  kube-apiserver --etcd-servers=https://127.0.0.1:2379 --advertise-address={{.Plane}} \
+    --etcd-cafile=pki/etcd/ca.crt --etcd-certfile=pki/apiserver-etcd-client.crt --etcd-keyfile=pki/apiserver-etcd-client.key \
+    --tls-cert-file=apiserver.crt --tls-private-key-file=apiserver.key --client-ca-file=ca.crt \
+    --kubelet-client-certificate=admin.crt --kubelet-client-key=admin.key --kubelet-certificate-authority=ca.crt \
+    --kubelet-preferred-address-types=InternalIP --enable-aggregator-routing \
+    --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=accounts.crt \
+    --service-account-signing-key-file=accounts.key --service-cluster-ip-range={{.Services}} \
+    --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction --allow-privileged >>kube-apiserver.log 2>&1 &
+  until kubectl --kubeconfig=admin.kubeconfig get --raw /readyz >/dev/null 2>&1; do sleep 0.5; done
+  kube-controller-manager --kubeconfig=admin.kubeconfig --root-ca-file=ca.crt --leader-elect=false \
+    --service-account-private-key-file=accounts.key --use-service-account-credentials >>kube-controller-manager.log 2>&1 &
+  kube-scheduler --kubeconfig=admin.kubeconfig --leader-elect=false >>kube-scheduler.log 2>&1 &
+  jobs -p >running
+  wait -n || :
+  [ -e stopped ]   # Without one of them there is no control plane, unless StopControlPlane has ended them.
+  wait
+  while [ -e stopped ]; do sleep 0.2; done
+done
