@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/membership"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/recovery"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/repair"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/reverted"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/rollout"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/snapshots"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/status"
@@ -48,6 +49,7 @@ type features struct {
 
 	access      *access.Reconciler
 	adoption    *adoption.Reconciler
+	reverted    *reverted.Reconciler
 	membership  *membership.Reconciler
 	workload    *workload.Reconciler
 	storage     *storage.Reconciler
@@ -119,6 +121,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		state: s, out: out, observe: observer, membership: members,
 		access:      &access.Reconciler{State: s, Out: out, Memory: &m.access, Observe: observer, Remote: etcd, Client: r.Client},
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
+		reverted:    &reverted.Reconciler{State: s, Out: out, Remote: etcd, Cache: r.Client, Live: r.Live, CanReadOperations: r.Recovery},
 		workload:    &workload.Reconciler{State: s, Out: out, Memory: &m.workload, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, RemoveNext: members.RemoveNext},
 		rollout:     restarter,

@@ -48,6 +48,14 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 		link := one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap()).Data[agent.StoreLinkFile]
 		answer = map[string]any{"name": name, "link": agent.LinkDigest(link), "opened": l.helperFailure == "", "why": l.helperFailure}
+	case "/voters":
+		var voters []uint64
+		for _, m := range slices.Concat(l.seats, l.strangers) {
+			if !m.Learner {
+				voters = append(voters, m.ID)
+			}
+		}
+		answer = map[string]any{"name": name, "voters": voters}
 	case "/damage":
 		answer = map[string]any{"answer": rejoin.No}
 		if disk.damaged {

@@ -155,6 +155,9 @@ func (l *life) follow(f rejoin.Facts, ordinal int, disk *played, founders int, c
 		case rejoin.Wait:
 			return "ErrWaited: waited for too long: " + v.Reason
 		default:
+			if agent.Name(v.Err) == string(agent.CauseOtherCluster) {
+				v.Reason += ` [disk="` + string(f.Disk.State) + `" cluster=` + disk.cluster.String() + " member=0]"
+			}
 			return agent.Name(v.Err) + ": " + v.Reason
 		}
 	}

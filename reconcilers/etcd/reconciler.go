@@ -99,6 +99,7 @@ func (f *features) steps() []holdableStep {
 		// Record the intent. These steps do not need the Etcd's own members, so an outage does not stop them.
 		step("begin", f.status.Begin),                                     // Any later write includes lastOperation.
 		step("read objects", f.observe.ReadObjects),                       // Pods are read before the member list.
+		step("hold reverted work", f.reverted.HoldUnfinishedWork),         // Any write of the Etcd would hide its age.
 		step("add finalizer", f.addFinalizer),                             // No member may exist without it.
 		step("adopt orphans", f.adoption.AdoptOrphans),                    // They have the defaults of the earlier Etcd.
 		step("record defaults", f.upgrade.RecordDefaults),                 // Joining a source may change the default release.
@@ -112,6 +113,7 @@ func (f *features) steps() []holdableStep {
 		// Observe etcd.
 		step("read members", f.observe.ReadMembers),                       // All later decisions use this list.
 		step("restart removed pods", f.membership.RestartPossiblyRemoved), // Without a list, only a new agent can tell.
+		step("adopt later cluster", f.adoptLaterCluster),                  // Its volumes would otherwise count as unknown.
 		step("record disks", f.volumes.RecordDisks),                       // A recovery is planned from them.
 		step("check Secrets", f.holdUnsafeSecrets),                        // Later steps would give them to pods.
 
@@ -192,6 +194,7 @@ func (f *features) pausedSteps() cycle.Steps {
 	return cycle.Steps{
 		{"begin", f.status.Begin},
 		{"read objects", f.observe.ReadObjects},
+		{"hold reverted work", f.reverted.HoldUnfinishedWork},
 		{"read CAs", f.observe.ReadTrustedCAs},
 		{"read members", f.observe.ReadMembers},
 		{"record disks", f.volumes.RecordDisks},
@@ -217,6 +220,8 @@ func (f *features) deletionSteps() cycle.Steps {
 // statusSteps end every reconcile that has not failed.
 func (f *features) statusSteps() cycle.Steps {
 	return cycle.Steps{
+		{"hold unknown voters", f.reverted.HoldUnknownVoters}, // The status must not list them before the hold.
+		{"report hold", f.reverted.ReportHold},
 		{"record versions", f.upgrade.RecordVersions},
 		{"record CAs", f.rollout.RecordTrustedCAs},
 		{"check certificates", f.observe.CheckCertificates},           // It adds the last failures.
@@ -242,9 +247,17 @@ func (f *features) keepVolumes(ctx context.Context) error {
 
 // holdUnsafeSecrets ends the reconcile if the pods must not get the Secrets that the spec leads to. Holding
 // only the rolling update would not do, because any pod that Kubernetes recreates has the new template.
-// The hold lasts until a person acts, so neither an operation nor a write stop may wait for its end.
 func (f *features) holdUnsafeSecrets(ctx context.Context) error {
-	problem, err := f.access.ReportUnsafeSecrets(ctx)
+	return f.stopAtProblem(ctx, f.access.ReportUnsafeSecrets)
+}
+
+func (f *features) adoptLaterCluster(ctx context.Context) error {
+	return f.stopAtProblem(ctx, f.reverted.AdoptLaterCluster)
+}
+
+// stopAtProblem is for a problem that lasts until a person acts, so neither an operation nor a write stop may wait for its end.
+func (f *features) stopAtProblem(ctx context.Context, check func(context.Context) (problem string, _ error)) error {
+	problem, err := check(ctx)
 	if problem == "" {
 		return err
 	}

@@ -78,6 +78,7 @@ func (a *Agent) routes(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	mux.Handle("GET /readyz", readyHandler(ctx, a.obstacles.recording(a.Ready)))
 	mux.Handle("GET "+statusPath, a.statusHandler(true))
+	mux.Handle("GET "+votersPath, &cachedAnswer{keep: diskFor, read: func() any { return a.reportVoters(ctx) }})
 	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})
 	mux.Handle("GET "+damagePath, &cachedAnswer{keep: damageFor, read: func() any { return witnessAnswer(a.damage(ctx)) }})
 	mux.Handle("GET "+diskPath, a.diskHandler(ctx, true))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -134,4 +135,17 @@ func (o *Outcome) AwaitRolling(text string) {
 func (o *Outcome) HoldChanges(reason, text string) {
 	o.ChangesHeld, o.Wait = true, Wait{reason, text}
 	o.Await(text)
+}
+
+// maxReplaced is the most that status.lineage.replaced can hold.
+const maxReplaced = 16
+
+// ReplaceCluster makes another cluster the Etcd's own, and drops what the status says about the previous members.
+func (o *Outcome) ReplaceCluster(id v1alpha1.HexID) {
+	status, lineage := o.Status, ptr.Deref(o.Status.Lineage, v1alpha1.Lineage{})
+	if status.ClusterID != "" {
+		lineage.Replaced = append(lineage.Replaced[max(0, len(lineage.Replaced)+1-maxReplaced):], status.ClusterID)
+	}
+	status.ClusterID, status.Lineage, status.Members, status.RemovedMembers = id, &lineage, nil, nil
+	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes, LastMismatch: status.Repair.LastMismatch, OverwrittenDispute: status.Repair.OverwrittenDispute}
 }

@@ -162,7 +162,9 @@ func (r *Reconciler) ReportForeignVolumes(context.Context) error {
 	}
 	var clusters, pvcs []string
 	for i := range s.SetReplicas() {
-		if result := diagnose.AgentResult(cmp.Or(s.Pod(i), &corev1.Pod{})); result.Cause == agent.CauseOtherCluster && result.DiskClusterID != 0 {
+		result := diagnose.AgentResult(cmp.Or(s.Pod(i), &corev1.Pod{}))
+		isOwn := result.DiskClusterID.String() == string(s.Etcd.Status.ClusterID) // The agent has failed before an adoption.
+		if result.Cause == agent.CauseOtherCluster && result.DiskClusterID != 0 && !isOwn {
 			pvcs = append(pvcs, s.Names.PVC(i))
 			if id := result.DiskClusterID.String(); !slices.Contains(clusters, id) {
 				clusters = append(clusters, id)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"k8s.io/utils/ptr"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -16,9 +16,6 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
-
-// maxReplaced is the most that status.lineage.replaced can hold.
-const maxReplaced = 16
 
 // steps writes status.recovery of the Etcd, which has the state of the work. An operation's status.step only reports it.
 type steps struct{ *job }
@@ -78,21 +75,14 @@ func (r steps) commit(ctx context.Context) replacing.Result {
 	}
 	status, seeded := r.Out.Status, r.built
 	room.RecordCommit(r.State, r.Out, seeded.ClusterID)
-	lineage := ptr.Deref(status.Lineage, v1alpha1.Lineage{})
-	if status.ClusterID != "" {
-		lineage.Replaced = append(lineage.Replaced[max(0, len(lineage.Replaced)+1-maxReplaced):], status.ClusterID)
-	}
+	r.Out.ReplaceCluster(etcdclient.FormatID(uint64(seeded.ClusterID)))
+	status.Lineage.Revision = seeded.Revision
 	if op := r.operation; op != nil {
-		lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
+		status.Lineage.CompletedOperations = guard.WithCompleted(status.Lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
 	}
-	lineage.Revision = seeded.Revision
-	status.Lineage = &lineage
-	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
-	repair := v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes, LastMismatch: status.Repair.LastMismatch}
-	if op := r.operation; op != nil && op.Spec.Restore == nil { // A quorum recovery keeps the data that may be wrong.
-		repair.OverwrittenDispute = status.Repair.OverwrittenDispute
+	if r.kind != replacing.RecoverQuorum { // A quorum recovery keeps the data that may be wrong.
+		status.Repair.OverwrittenDispute = metav1.Time{}
 	}
-	status.Repair = repair
 	if wantsAuthentication(r.State) { // The new data has it enabled, so admission must keep spec.etcd.auth before any member answers.
 		status.AuthenticationEnabled = true
 	}

@@ -30,6 +30,10 @@ func (r *Reconciler) prepareResize(ctx context.Context) (int, error) {
 		return 0, nil
 	}
 	size, surplus := min(guard.TargetSize(s.Recorded(), s.Progress()), scaleOutLimit(s)), surplusPVCs(s)
+	// A scale-out waits for a quorum, but that may need voters whose pods a restore of Kubernetes has taken away.
+	for s.View == nil && s.IsScalingOut() && !s.IsShared() && size < s.Replicas() && s.IsVoter(size) {
+		size++
+	}
 	// etcd refuses a new member during a downgrade, and the rolling update would wait for it forever.
 	if s.Etcd.Status.Downgrade != "" && current > 0 {
 		size = min(size, current)

@@ -1,0 +1,117 @@
+// Package reverted protects an Etcd whose objects are older than its volumes, because the Kubernetes API was
+// restored to an earlier time. Only a Talos restore leaves a marker, so this package looks for other evidence.
+package reverted
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// unknownEpoch is the value of v1alpha1.AnnotationHeldByRestore for a restore without a marker.
+const unknownEpoch = "unknown"
+
+// Reconciler has the steps for one reconcile.
+type Reconciler struct {
+	State       *state.Observed
+	Out         *state.Outcome
+	Remote      *remote.Client
+	Cache, Live client.Reader
+	// CanReadOperations is false if the manager cannot read EtcdOperations.
+	CanReadOperations bool
+}
+
+// HoldUnfinishedWork holds an Etcd with a removal or an operation that was last written before the API server's
+// revision was raised by a restore. No volume can show that such work was canceled, or that it is outdated.
+func (r *Reconciler) HoldUnfinishedWork(ctx context.Context) error {
+	unfinished := r.unfinishedObjects(ctx)
+	if len(unfinished) == 0 {
+		return nil
+	}
+	var list v1alpha1.EtcdList
+	if err := r.Live.List(ctx, &list, client.InNamespace(r.State.Etcd.Namespace), client.Limit(1)); err != nil {
+		return fmt.Errorf("read the API server's revision: %w", err)
+	}
+	if slices.ContainsFunc(unfinished, func(o client.Object) bool { return predatesRestore(o, list.ResourceVersion) }) {
+		return r.hold(ctx)
+	}
+	return nil
+}
+
+func (r *Reconciler) unfinishedObjects(ctx context.Context) (objects []client.Object) {
+	s := r.State
+	if _, isHeld := gate.Held(s.Etcd); isHeld || !s.HasFormed() || s.Replicas() == 0 || s.IsRejoining() {
+		return nil
+	}
+	if change := guard.Detect(s.Recorded()); change != nil && change.Type != v1alpha1.ScaleOut {
+		objects = append(objects, s.Etcd)
+	}
+	var operations v1alpha1.EtcdOperationList
+	if r.CanReadOperations {
+		_ = r.Cache.List(ctx, &operations, client.InNamespace(s.Etcd.Namespace)) // The recovery needs the same list, and reports the error.
+	}
+	for _, op := range operations.Items {
+		if op.Spec.EtcdRef.Name == s.Etcd.Name && op.Spec.Kind != v1alpha1.OperationRestoreKeys && !op.Ended() && op.DeletionTimestamp.IsZero() {
+			objects = append(objects, &op)
+		}
+	}
+	return objects
+}
+
+// predatesRestore is false for an API server whose resource versions are not numbers.
+func predatesRestore(o client.Object, currentVersion string) bool {
+	written, writtenErr := strconv.ParseInt(o.GetResourceVersion(), 10, 64)
+	current, currentErr := strconv.ParseInt(currentVersion, 10, 64)
+	return writtenErr == nil && currentErr == nil && snapshot.IsRestoredSince(written, current)
+}
+
+// hold ends the reconcile quietly after a failure, because a write of the status would erase the evidence.
+func (r *Reconciler) hold(ctx context.Context) error {
+	if _, isHeld := gate.Held(r.State.Etcd); isHeld {
+		return nil
+	}
+	if err := r.Out.Patch(ctx, func(e *v1alpha1.Etcd) { gate.Hold(e, unknownEpoch) }); err != nil {
+		r.Out.Log.Error(err, "cannot hold the Etcd after a restore of Kubernetes")
+		r.Out.AgainWithin(state.RequeueWaiting)
+		return cycle.ErrOver
+	}
+	r.Out.Warn(v1alpha1.ReasonHeldByRestore, "Kubernetes seems to have been restored to an earlier time, so this Etcd is on hold. Check its Stalled condition.")
+	return nil
+}
+
+// ReportHold says why the Etcd is held. Ready then never has the reason LeftoverMembers, which would start a scale-in.
+func (r *Reconciler) ReportHold(context.Context) error {
+	s := r.State
+	epoch, isHeld := gate.Held(s.Etcd)
+	switch lost := lostVoters(s); {
+	case laterCluster(s) != "": // AdoptLaterCluster has reported it.
+	case len(lost) > 0 && (isHeld || s.View == nil && s.Etcd.Status.ScaleOperation == nil):
+		r.report(lostVotersText(s, lost))
+	case epoch == unknownEpoch:
+		r.report("Kubernetes was restored to an earlier time, so Quorate removes, replaces and restarts no member. " +
+			"Check the spec, and delete any unfinished EtcdOperation, because it may have run already. Then run: " + releaseCommand(s))
+	}
+	return nil
+}
+
+// report drops the failures that would put the missing member list down to the network.
+func (r *Reconciler) report(text string) {
+	r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
+	r.Out.HoldChanges(v1alpha1.ReasonHeldByRestore, text)
+}
+
+func releaseCommand(s *state.Observed) string {
+	return shell.Command("quorate", "operation", "release", "etcd/"+s.Etcd.Name, "-n", s.Etcd.Namespace)
+}

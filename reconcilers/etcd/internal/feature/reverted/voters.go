@@ -1,0 +1,93 @@
+package reverted
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// HoldUnknownVoters holds an Etcd that was scaled out after the restored time. status.members has the later
+// voters from then on, so they do not hold a released Etcd again.
+func (r *Reconciler) HoldUnknownVoters(ctx context.Context) error {
+	s := r.State
+	unknown := membersFromLog(s, r.loggedVoters(ctx))
+	isUnknown := func(ordinal int) bool { return !isInStatus(s, ordinal) }
+	if len(unknown) == 0 && !slices.ContainsFunc(lostVoters(s), isUnknown) {
+		return nil
+	}
+	if err := r.hold(ctx); err != nil {
+		return err
+	}
+	r.Out.Status.Members = append(r.Out.Status.Members, unknown...)
+	return nil
+}
+
+func isInStatus(s *state.Observed, ordinal int) bool {
+	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == s.Names.Pod(ordinal) })
+}
+
+// lostVoters returns the ordinals of the voters beyond the StatefulSet that have no PVC. A scale-in
+// leaves none, because it removes the members first.
+func lostVoters(s *state.Observed) (ordinals []int) {
+	if s.SetReplicas() == 0 || s.DeletedAt() != nil || s.View == nil && s.IsShared() {
+		return nil
+	}
+	for i := s.SetReplicas(); i < render.MaxOrdinals; i++ {
+		if m, isListed := s.Member(i); s.IsVoter(i) && s.PVC(i) == nil && (m.Started || !isListed) {
+			ordinals = append(ordinals, i)
+		}
+	}
+	return ordinals
+}
+
+// loggedVoters returns the voters of a cluster whose pods are too few for a quorum, and otherwise nil. Every
+// pod's log must show that, because a single member may have missed a scale-in.
+func (r *Reconciler) loggedVoters(ctx context.Context) (voters []uint64) {
+	s, disks := r.State, r.Out.Status.Disks
+	lacksLog := slices.ContainsFunc(disks, func(d v1alpha1.MemberDisk) bool { return d.State != v1alpha1.DiskLog })
+	if s.View != nil || lacksLog || s.IsShared() || s.DeletedAt() != nil || isInStatus(s, len(disks)) || s.PVC(len(disks)) != nil {
+		return nil
+	}
+	for i := range disks {
+		if voters = r.Remote.Voters(ctx, i); guard.Quorum(len(voters)) <= len(disks) || len(voters) > render.MaxOrdinals {
+			return nil
+		}
+	}
+	return voters
+}
+
+// membersFromLog returns the entries that status.members lacks. A log has no names, so the IDs go to the
+// ordinals in any order. The next member list corrects that.
+func membersFromLog(s *state.Observed, voters []uint64) (members []v1alpha1.EtcdMember) {
+	ids := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool {
+		return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.ID == etcdclient.FormatID(id) })
+	})
+	for i := range voters {
+		if !isInStatus(s, i) && len(members) < len(ids) {
+			members = append(members, v1alpha1.EtcdMember{Name: s.Names.Pod(i), ID: etcdclient.FormatID(ids[len(members)]), Role: v1alpha1.RoleVoter, Started: true})
+		}
+	}
+	return members
+}
+
+func lostVotersText(s *state.Observed, ordinals []int) string {
+	var names []string
+	for _, i := range ordinals {
+		names = append(names, s.Names.Pod(i))
+	}
+	otherwise := "The cluster has no quorum without them."
+	if s.View != nil {
+		otherwise = fmt.Sprintf("To remove them, run %q.", releaseCommand(s))
+	}
+	scale := shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, fmt.Sprint("--replicas=", slices.Max(ordinals)+1))
+	return fmt.Sprintf("The cluster has voters without a pod or a PVC (%s), probably because Kubernetes was restored to a time before a scale-out. %s "+
+		"To bring them back, recreate their PVCs if their volumes still exist, and run: %s", strings.Join(names, ", "), otherwise, scale)
+}
