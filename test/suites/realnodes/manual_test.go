@@ -16,40 +16,6 @@ import (
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
-// pageSection has the code blocks under one heading of a page.
-type pageSection struct {
-	heading string
-	// commands are those of the sh blocks, in order.
-	commands []string
-	// yaml is the text of the yaml blocks.
-	yaml string
-}
-
-// readSections returns the sections of a page in docs/operate that have commands, in order.
-func readSections(t *testing.T, page string) []pageSection {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "operate", page))
-	must(t, err)
-	sections := []pageSection{{}}
-	var fence string // The line that opened the current code block.
-	for line := range strings.Lines(strings.ReplaceAll(string(text), "\\\n", "")) {
-		section, trimmed := &sections[len(sections)-1], strings.TrimSpace(line)
-		switch {
-		case fence == "" && strings.HasPrefix(line, "#"):
-			sections = append(sections, pageSection{heading: strings.TrimLeft(trimmed, "# ")})
-		case fence == "" && strings.HasPrefix(trimmed, "```"):
-			fence = trimmed
-		case trimmed == "```":
-			fence = ""
-		case fence == "```sh":
-			section.commands = append(section.commands, trimmed)
-		case fence == "```yaml":
-			section.yaml += line
-		}
-	}
-	return slices.DeleteFunc(sections, func(s pageSection) bool { return len(s.commands) == 0 })
-}
-
 // installer runs the manual's commands in the checkout.
 type installer struct {
 	// bin takes the place of /usr/local/bin.
@@ -112,7 +78,7 @@ func wantDeployedImage(t *testing.T, want string) {
 // The commands of docs/operate/install.md work in the order of the page, once with Helm and once
 // with kustomize. The Helm command of docs/operate/upgrade.md keeps the registry.
 func TestManualOfInstallation(t *testing.T) {
-	page := readSections(t, "install.md")
+	page := readSections(t, "operate/install.md")
 	var headings []string
 	for _, s := range page {
 		headings = append(headings, s.heading)
@@ -147,7 +113,7 @@ func TestManualOfInstallation(t *testing.T) {
 
 		if strings.HasPrefix(installation[0], "helm ") {
 			must(t, shared.LoadArchiveAs(within(t, limit), filepath.Join(shared.Root(), "bin", "release", "quorate-image.tar"), upgraded))
-			i.run(t, readSections(t, "upgrade.md")[0].commands...)
+			i.run(t, readSections(t, "operate/upgrade.md")[0].commands...)
 			wantDeployedImage(t, upgraded)
 			must(t, shared.WaitManager(within(t, limit)))
 		}
