@@ -121,7 +121,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		state: s, out: out, observe: observer, membership: members,
 		access:      &access.Reconciler{State: s, Out: out, Memory: &m.access, Observe: observer, Remote: etcd, Client: r.Client},
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
-		reverted:    &reverted.Reconciler{State: s, Out: out, Remote: etcd, Cache: r.Client, Live: r.Live, CanReadOperations: r.Recovery},
+		reverted:    &reverted.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Cache: r.Client, Live: r.Live, CanReadOperations: r.Recovery},
 		workload:    &workload.Reconciler{State: s, Out: out, Memory: &m.workload, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, RemoveNext: members.RemoveNext},
 		rollout:     restarter,

@@ -99,7 +99,7 @@ func (f *features) steps() []holdableStep {
 		// Record the intent. These steps do not need the Etcd's own members, so an outage does not stop them.
 		step("begin", f.status.Begin),                                     // Any later write includes lastOperation.
 		step("read objects", f.observe.ReadObjects),                       // Pods are read before the member list.
-		step("hold reverted work", f.reverted.HoldUnfinishedWork),         // Any write of the Etcd would hide its age.
+		step("hold reverted change", f.reverted.HoldUnfinishedChange),     // Any write of the Etcd would hide its age.
 		step("add finalizer", f.addFinalizer),                             // No member may exist without it.
 		step("adopt orphans", f.adoption.AdoptOrphans),                    // They have the defaults of the earlier Etcd.
 		step("record defaults", f.upgrade.RecordDefaults),                 // Joining a source may change the default release.
@@ -118,8 +118,9 @@ func (f *features) steps() []holdableStep {
 		step("check Secrets", f.holdUnsafeSecrets),                        // Later steps would give them to pods.
 
 		// Recover. While the cluster is being replaced, no later step runs.
-		step("replace cluster", f.recovery.ReplaceCluster), // It decides which data is needed.
-		step("keep volumes", f.keepVolumes).despiteHold(),  // Needed data is safe before pods stop.
+		step("hold reverted operations", f.reverted.HoldPendingOperations), // It must see the same cache as the next step.
+		step("replace cluster", f.recovery.ReplaceCluster),                 // It decides which data is needed.
+		step("keep volumes", f.keepVolumes).despiteHold(),                  // Needed data is safe before pods stop.
 
 		// Hold back changes that the cluster is not ready for.
 		step("hold minor change", f.upgrade.HoldMinorChange).despiteHold(),      // An unhealthy cluster keeps its release.
@@ -194,7 +195,7 @@ func (f *features) pausedSteps() cycle.Steps {
 	return cycle.Steps{
 		{"begin", f.status.Begin},
 		{"read objects", f.observe.ReadObjects},
-		{"hold reverted work", f.reverted.HoldUnfinishedWork},
+		{"hold reverted change", f.reverted.HoldUnfinishedChange},
 		{"read CAs", f.observe.ReadTrustedCAs},
 		{"read members", f.observe.ReadMembers},
 		{"record disks", f.volumes.RecordDisks},

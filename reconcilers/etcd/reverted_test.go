@@ -75,6 +75,23 @@ func (l *life) wantReadyWith(members int32) {
 	}
 }
 
+// outdatedCache lists the PVCs from before the restore, as that of a manager that has kept running does for a while.
+type outdatedCache struct {
+	*apiStore
+	claims []*corev1.PersistentVolumeClaim
+}
+
+func (c outdatedCache) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	claims, isOutdated := list.(*corev1.PersistentVolumeClaimList)
+	if !isOutdated {
+		return c.apiStore.List(ctx, list, options...)
+	}
+	for _, claim := range c.claims {
+		claims.Items = append(claims.Items, *claim.DeepCopy())
+	}
+	return nil
+}
+
 const releaseCommand = "quorate operation release etcd/main -n plant"
 
 func TestKubernetesRevertsAScaleOut(t *testing.T) {
@@ -98,6 +115,9 @@ func TestKubernetesRevertsAScaleOut(t *testing.T) {
 			l.wantReadyWith(c.to)
 			claims := all[*corev1.PersistentVolumeClaim](l.apiStore)
 			restore()
+			l.r.Client = outdatedCache{l.apiStore, claims}
+			l.reconcileRestore(time.Minute)
+			l.r.Client = l.apiStore
 			l.wantHeldFor("before a scale-out", fmt.Sprint("kubectl scale -n plant etcd/main --replicas=", c.to))
 
 			if c.hasVolumes {
@@ -195,5 +215,47 @@ func TestKubernetesRevertsAnIdleEtcd(t *testing.T) {
 	l.wantPhase(op, v1alpha1.PhaseCompleted, "")
 	l.mustChange(newGate(t), edits.Replicas(3))
 	l.passFor(5 * time.Minute)
+	l.wantReadyWith(3)
+}
+
+func TestKubernetesRevertsToAnUnwantedScaleIn(t *testing.T) {
+	l, g := settledLife(t, 5), newGate(t)
+	l.mustChange(g, edits.Replicas(3))
+	l.pass()
+	l.backUpKubernetes()()
+	unchanged := l.unchanged(0, 1, 2, 3, 4)
+	l.pass()
+	l.mustChange(g, edits.Replicas(5))
+	l.releaseHold()
+	l.wantReadyWith(5)
+	unchanged()
+}
+
+func TestKubernetesRevertsToTheSeedingOfANewEtcd(t *testing.T) {
+	l, _ := fromSnapshot(t)
+	l.isSeedSlow = true
+	l.reconcileRestore(time.Minute)
+	restore := l.backUpKubernetes()
+	l.isSeedSlow = false
+	l.reconcileRestore(5 * time.Minute)
+	l.wantReady()
+	restore()
+	l.wantHeldFor("remove spec.etcd.restoreFrom")
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.RestoreFrom = nil })
+	l.releaseHold()
+	l.wantStatus("spec.storage.adoptClusterID: " + restoredCluster.String())
+}
+
+func TestKubernetesRevertsToTheEndOfAnEarlierRestore(t *testing.T) {
+	l := settledLife(t, 3)
+	l.restore(l.withBackup().add(1, nil))
+	for i := 0; i < longest && l.cluster != stagedCluster; i++ {
+		l.pass()
+	}
+	l.etcd().Status.ClusterID = "c1" // The volumes stand for those after a second restore.
+	l.backUpKubernetes()()
+	l.wantHeldFor("adopt-cluster=" + stagedCluster.String())
+	metav1.SetMetaDataAnnotation(&l.etcd().ObjectMeta, "quorate.dev/adopt-cluster", stagedCluster.String())
+	l.reconcileRestore(5 * time.Minute)
 	l.wantReadyWith(3)
 }

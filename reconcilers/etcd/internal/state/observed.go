@@ -110,6 +110,14 @@ func (s *Observed) IsPaused() bool {
 	return s.Etcd.Spec.Paused && s.Etcd.DeletionTimestamp.IsZero() && s.Etcd.Status.Recovery == nil
 }
 
+// UnknownEpoch is the value of v1alpha1.AnnotationHeldByRestore after a restore of Kubernetes that has left no marker.
+const UnknownEpoch = "unknown"
+
+// IsHeldWithoutMarker reports whether the Etcd is held with UnknownEpoch.
+func (s *Observed) IsHeldWithoutMarker() bool {
+	return s.Etcd.Annotations[v1alpha1.AnnotationHeldByRestore] == UnknownEpoch
+}
+
 // IsAutoRepairOn returns spec.autoRepair, or its default.
 func (s *Observed) IsAutoRepairOn() bool { return ptr.Deref(s.Etcd.Spec.AutoRepair, true) }
 

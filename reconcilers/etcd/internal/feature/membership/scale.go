@@ -45,6 +45,8 @@ func (r *Reconciler) RecordScaleOperation(ctx context.Context) error {
 		fallthrough
 	case op == nil:
 		r.clearScaleOperation()
+	case op.Type == v1alpha1.ScaleIn && r.State.IsHeldWithoutMarker() && op.To < r.State.SetReplicas():
+		r.clearScaleOperation() // Admission would refuse to take it back. It is detected again after the release.
 	case op.Type == v1alpha1.ScaleIn && before == nil && e.Status.Repair.DataDisputed:
 		// It might delete the only good copy. Once it is recorded, admission would refuse to take it back.
 	default:

@@ -28,7 +28,7 @@ func (r *Reconciler) AdoptLaterCluster(ctx context.Context) (problem string, _ e
 	if id == "" {
 		return "", nil
 	}
-	if s.Etcd.Annotations[annotationAdoptCluster] != string(id) || status.Recovery != nil {
+	if s.Etcd.Annotations[annotationAdoptCluster] != string(id) || s.IsReplacingCluster() {
 		problem = fmt.Sprintf("The volumes have cluster %s instead of %s, probably because Kubernetes was restored to a time before a restore of this Etcd. "+
 			"The members do not start, and their data is unchanged. To continue with that data, run: %s", id, status.ClusterID,
 			shell.Command("kubectl", "annotate", "--overwrite", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, annotationAdoptCluster+"="+string(id)))
@@ -44,7 +44,7 @@ func (r *Reconciler) AdoptLaterCluster(ctx context.Context) (problem string, _ e
 // laterCluster returns the unknown cluster that most volumes of an Etcd have, although its own has run on them.
 func laterCluster(s *state.Observed) v1alpha1.HexID {
 	status := &s.Etcd.Status
-	if s.View != nil || len(status.Members) == 0 || s.IsShared() {
+	if s.View != nil || len(status.Members) == 0 && !s.IsRejoining() || s.IsShared() {
 		return ""
 	}
 	volumes, replaced := map[v1alpha1.HexID]int{}, ptr.Deref(status.Lineage, v1alpha1.Lineage{}).Replaced

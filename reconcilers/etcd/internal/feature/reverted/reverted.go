@@ -16,58 +16,63 @@ import (
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
-
-// unknownEpoch is the value of v1alpha1.AnnotationHeldByRestore for a restore without a marker.
-const unknownEpoch = "unknown"
 
 // Reconciler has the steps for one reconcile.
 type Reconciler struct {
 	State       *state.Observed
 	Out         *state.Outcome
+	Observe     *observe.Observer
 	Remote      *remote.Client
 	Cache, Live client.Reader
 	// CanReadOperations is false if the manager cannot read EtcdOperations.
 	CanReadOperations bool
 }
 
-// HoldUnfinishedWork holds an Etcd with a removal or an operation that was last written before the API server's
-// revision was raised by a restore. No volume can show that such work was canceled, or that it is outdated.
-func (r *Reconciler) HoldUnfinishedWork(ctx context.Context) error {
-	unfinished := r.unfinishedObjects(ctx)
-	if len(unfinished) == 0 {
+// HoldUnfinishedChange holds an Etcd that a restore has brought back while it was removing or replacing its members.
+func (r *Reconciler) HoldUnfinishedChange(ctx context.Context) error {
+	s := r.State
+	if change := guard.Detect(s.Recorded()); change != nil && change.Type != v1alpha1.ScaleOut || s.IsReplacingCluster() {
+		return r.holdIfRestored(ctx, s.Etcd)
+	}
+	return nil
+}
+
+// HoldPendingOperations holds an Etcd whose unfinished operation a restore has brought back, which pauses that operation.
+func (r *Reconciler) HoldPendingOperations(ctx context.Context) error {
+	s := r.State
+	if !r.CanReadOperations || s.Etcd.Status.Recovery != nil {
+		return nil
+	}
+	var operations v1alpha1.EtcdOperationList
+	_ = r.Cache.List(ctx, &operations, client.InNamespace(s.Etcd.Namespace)) // The recovery needs the same list, and reports the error.
+	var pending []client.Object
+	for _, op := range operations.Items {
+		if op.Spec.EtcdRef.Name == s.Etcd.Name && op.Spec.Kind != v1alpha1.OperationRestoreKeys && !op.Ended() && op.DeletionTimestamp.IsZero() {
+			pending = append(pending, &op)
+		}
+	}
+	return r.holdIfRestored(ctx, pending...)
+}
+
+// holdIfRestored holds the Etcd if an object was last written before a restore raised the API server's revision.
+// No volume can show that unfinished work was canceled later.
+func (r *Reconciler) holdIfRestored(ctx context.Context, unfinished ...client.Object) error {
+	s := r.State
+	if len(unfinished) == 0 || s.Replicas() == 0 {
 		return nil
 	}
 	var list v1alpha1.EtcdList
-	if err := r.Live.List(ctx, &list, client.InNamespace(r.State.Etcd.Namespace), client.Limit(1)); err != nil {
+	if err := r.Live.List(ctx, &list, client.InNamespace(s.Etcd.Namespace), client.Limit(1)); err != nil {
 		return fmt.Errorf("read the API server's revision: %w", err)
 	}
 	if slices.ContainsFunc(unfinished, func(o client.Object) bool { return predatesRestore(o, list.ResourceVersion) }) {
 		return r.hold(ctx)
 	}
 	return nil
-}
-
-func (r *Reconciler) unfinishedObjects(ctx context.Context) (objects []client.Object) {
-	s := r.State
-	if _, isHeld := gate.Held(s.Etcd); isHeld || !s.HasFormed() || s.Replicas() == 0 || s.IsRejoining() {
-		return nil
-	}
-	if change := guard.Detect(s.Recorded()); change != nil && change.Type != v1alpha1.ScaleOut {
-		objects = append(objects, s.Etcd)
-	}
-	var operations v1alpha1.EtcdOperationList
-	if r.CanReadOperations {
-		_ = r.Cache.List(ctx, &operations, client.InNamespace(s.Etcd.Namespace)) // The recovery needs the same list, and reports the error.
-	}
-	for _, op := range operations.Items {
-		if op.Spec.EtcdRef.Name == s.Etcd.Name && op.Spec.Kind != v1alpha1.OperationRestoreKeys && !op.Ended() && op.DeletionTimestamp.IsZero() {
-			objects = append(objects, &op)
-		}
-	}
-	return objects
 }
 
 // predatesRestore is false for an API server whose resource versions are not numbers.
@@ -82,7 +87,7 @@ func (r *Reconciler) hold(ctx context.Context) error {
 	if _, isHeld := gate.Held(r.State.Etcd); isHeld {
 		return nil
 	}
-	if err := r.Out.Patch(ctx, func(e *v1alpha1.Etcd) { gate.Hold(e, unknownEpoch) }); err != nil {
+	if err := r.Out.Patch(ctx, func(e *v1alpha1.Etcd) { gate.Hold(e, state.UnknownEpoch) }); err != nil {
 		r.Out.Log.Error(err, "cannot hold the Etcd after a restore of Kubernetes")
 		r.Out.AgainWithin(state.RequeueWaiting)
 		return cycle.ErrOver
@@ -94,14 +99,17 @@ func (r *Reconciler) hold(ctx context.Context) error {
 // ReportHold says why the Etcd is held. Ready then never has the reason LeftoverMembers, which would start a scale-in.
 func (r *Reconciler) ReportHold(context.Context) error {
 	s := r.State
-	epoch, isHeld := gate.Held(s.Etcd)
+	_, isHeld := gate.Held(s.Etcd)
 	switch lost := lostVoters(s); {
 	case laterCluster(s) != "": // AdoptLaterCluster has reported it.
 	case len(lost) > 0 && (isHeld || s.View == nil && s.Etcd.Status.ScaleOperation == nil):
 		r.report(lostVotersText(s, lost))
-	case epoch == unknownEpoch:
+	case s.IsHeldWithoutMarker() && !s.HasFormed() && s.IsReplacingCluster():
+		r.report("Kubernetes was restored to a time at which this Etcd was being created from a snapshot. If it has run since, remove spec.etcd.restoreFrom, " +
+			"and the status will show how to adopt its volumes. Then run: " + releaseCommand(s))
+	case s.IsHeldWithoutMarker():
 		r.report("Kubernetes was restored to an earlier time, so Quorate removes, replaces and restarts no member. " +
-			"Check the spec, and delete any unfinished EtcdOperation, because it may have run already. Then run: " + releaseCommand(s))
+			"Check spec.replicas, and delete any unfinished EtcdOperation, because it may have run already. Then run: " + releaseCommand(s))
 	}
 	return nil
 }

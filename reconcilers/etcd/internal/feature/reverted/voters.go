@@ -17,10 +17,15 @@ import (
 // HoldUnknownVoters holds an Etcd that was scaled out after the restored time. status.members has the later
 // voters from then on, so they do not hold a released Etcd again.
 func (r *Reconciler) HoldUnknownVoters(ctx context.Context) error {
-	s := r.State
+	s, lost := r.State, lostVoters(r.State)
+	if len(lost) > 0 { // For a minute after a restore, the cache may still have the later PVCs.
+		if err := r.Observe.RefreshPods(ctx); err != nil {
+			return err
+		}
+	}
 	unknown := membersFromLog(s, r.loggedVoters(ctx))
-	isUnknown := func(ordinal int) bool { return !isInStatus(s, ordinal) }
-	if len(unknown) == 0 && !slices.ContainsFunc(lostVoters(s), isUnknown) {
+	isUnknown := func(ordinal int) bool { return !isInStatus(s, ordinal) && s.PVC(ordinal) == nil }
+	if len(unknown) == 0 && !slices.ContainsFunc(lost, isUnknown) {
 		return nil
 	}
 	if err := r.hold(ctx); err != nil {
@@ -34,14 +39,14 @@ func isInStatus(s *state.Observed, ordinal int) bool {
 	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == s.Names.Pod(ordinal) })
 }
 
-// lostVoters returns the ordinals of the voters beyond the StatefulSet that have no PVC. A scale-in
+// lostVoters returns the ordinals of the voters beyond the StatefulSet. A scale-in
 // leaves none, because it removes the members first.
 func lostVoters(s *state.Observed) (ordinals []int) {
 	if s.SetReplicas() == 0 || s.DeletedAt() != nil || s.View == nil && s.IsShared() {
 		return nil
 	}
 	for i := s.SetReplicas(); i < render.MaxOrdinals; i++ {
-		if m, isListed := s.Member(i); s.IsVoter(i) && s.PVC(i) == nil && (m.Started || !isListed) {
+		if m, isListed := s.Member(i); s.IsVoter(i) && (m.Started || !isListed) {
 			ordinals = append(ordinals, i)
 		}
 	}
@@ -88,6 +93,6 @@ func lostVotersText(s *state.Observed, ordinals []int) string {
 		otherwise = fmt.Sprintf("To remove them, run %q.", releaseCommand(s))
 	}
 	scale := shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, fmt.Sprint("--replicas=", slices.Max(ordinals)+1))
-	return fmt.Sprintf("The cluster has voters without a pod or a PVC (%s), probably because Kubernetes was restored to a time before a scale-out. %s "+
+	return fmt.Sprintf("The cluster has voters without a pod (%s), probably because Kubernetes was restored to a time before a scale-out. %s "+
 		"To bring them back, recreate their PVCs if their volumes still exist, and run: %s", strings.Join(names, ", "), otherwise, scale)
 }
