@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc"
+
 	"github.com/quorate/quorate/test/harness/process"
 )
 
@@ -23,6 +25,10 @@ type Options struct {
 	Network Network
 	// Flags are given to every member besides its own.
 	Flags []string
+	// User and Password are the login of every client. They are ignored while authentication is disabled.
+	User, Password string
+	// DialOptions are those of every client.
+	DialOptions []grpc.DialOption
 }
 
 // Cluster is a set of members, whether they run or not.
@@ -78,6 +84,21 @@ func (c *Cluster) Form(ctx context.Context, started, absent []*Member) error {
 		}
 	}
 	return c.Healthy(ctx, started...)
+}
+
+// Refound erases the disks of stopped members, and starts the members as a new cluster. The same founders get the same
+// cluster ID. The cluster has the data of a snapshot file, which etcdutl restores with the given flags, or none if file is "".
+func (c *Cluster) Refound(ctx context.Context, founders []*Member, file string, flags ...string) error {
+	for _, m := range founders {
+		err := os.RemoveAll(m.DataDir)
+		if err == nil && file != "" {
+			err = c.Release.restore(ctx, file, m.DataDir, m, founders, flags)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return c.Form(ctx, founders, nil)
 }
 
 // Running answers the members with a process.

@@ -31,7 +31,9 @@ func (c *Cluster) Client(ctx context.Context, via ...*Member) (*clientv3.Client,
 	for _, m := range via {
 		endpoints = append(endpoints, m.ClientURL)
 	}
-	client, err := clientv3.New(clientv3.Config{Context: ctx, Endpoints: endpoints, Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{
+		Context: ctx, Endpoints: endpoints, Logger: zap.NewNop(), Username: c.User, Password: c.Password, DialOptions: c.DialOptions,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to %v: %w", endpoints, err)
 	}

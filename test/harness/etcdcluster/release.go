@@ -72,9 +72,14 @@ func findReleases(ctx context.Context, minor string, progress io.Writer) ([]Rele
 // Restore makes a data directory for the member from a snapshot, as for a cluster
 // of the given founders with its own token. The member must not run.
 func (r Release) Restore(ctx context.Context, snapshot, dataDir string, m *Member, founders ...*Member) error {
+	return r.restore(ctx, snapshot, dataDir, m, founders, nil)
+}
+
+func (r Release) restore(ctx context.Context, snapshot, dataDir string, m *Member, founders []*Member, flags []string) error {
 	cmd := exec.CommandContext(ctx, r.Util, "snapshot", "restore", snapshot,
 		"--data-dir="+dataDir, "--name="+m.Name, "--initial-advertise-peer-urls="+m.PeerURL,
 		"--initial-cluster="+initialCluster(founders), "--initial-cluster-token="+m.cluster.Token)
+	cmd.Args = append(cmd.Args, flags...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("restore %s: %w: %s", snapshot, err, bytes.TrimSpace(out))
 	}
