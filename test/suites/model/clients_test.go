@@ -39,6 +39,10 @@ func (h *history) connect(etcd, host string) *clientv3.Client {
 // reconnect spares the history the backoff of a connection whose members have stopped.
 func (h *history) reconnect() {
 	h.disconnect()
+	if h.external != nil {
+		h.client = h.connectExternal(h.external)
+		return
+	}
 	h.client = h.connect(etcdName, etcdName)
 }
 
@@ -160,7 +164,7 @@ func (h *history) put(written keys) {
 
 // newValue differs from the value of every other revision of the history.
 func (h *history) newValue() string {
-	return fmt.Sprintf("step %d revision %d", h.step, h.timeline.current().revision()+1)
+	return fmt.Sprintf("epoch %d step %d revision %d", len(h.timeline), h.step, h.timeline.current().revision()+1)
 }
 
 // write creates and overwrites keys.
@@ -303,6 +307,9 @@ func (h *history) advanceUser(name string) {
 	case !exists:
 		want.users[name] = ""
 		h.changeAccess(want, func(ctx context.Context) error {
+			if name == externalUser {
+				return errorOf(h.client.UserAdd(ctx, name, externalPassword))
+			}
 			return errorOf(h.client.UserAddWithOptions(ctx, name, "", &clientv3.UserAddOptions{NoPassword: true}))
 		})
 	case roles == "":
@@ -314,21 +321,34 @@ func (h *history) advanceUser(name string) {
 	}
 }
 
-// switchAuthentication turns authentication on or off by hand. It may only create the root user, which etcd needs first.
+// switchAuthentication turns authentication on or off by hand. It may only create the users that are needed first.
 func (h *history) switchAuthentication() bool {
-	if h.security != byHand {
+	if h.security != byHand && h.security != byPassword {
 		return false
 	}
-	e := h.timeline.current()
-	if e.access().users["root"] != "root" {
-		for e.access().users["root"] != "root" {
-			h.advanceUser("root")
-		}
-		if h.oneIn(2) {
-			return true
+	if !h.addAdministrators() || !h.oneIn(2) {
+		h.toggleAuthentication()
+	}
+	return true
+}
+
+// addAdministrators reports whether a user with the role root was missing.
+func (h *history) addAdministrators() (wasMissing bool) {
+	names := []string{"root"}
+	if h.security == byPassword {
+		names = append(names, externalUser)
+	}
+	for _, name := range names {
+		for h.timeline.current().access().users[name] != "root" {
+			h.advanceUser(name)
+			wasMissing = true
 		}
 	}
-	want := e.access()
+	return wasMissing
+}
+
+func (h *history) toggleAuthentication() {
+	want := h.timeline.current().access()
 	want.closed = !want.closed
 	h.changeAccess(want, func(ctx context.Context) error {
 		if want.closed {
@@ -336,7 +356,6 @@ func (h *history) switchAuthentication() bool {
 		}
 		return errorOf(h.client.AuthDisable(ctx))
 	})
-	return true
 }
 
 func errorOf[T any](_ T, err error) error { return err }

@@ -8,4 +8,5 @@
 //	ledger_test.go    the model of what the backup has promised
 //	history_test.go   the table of actions, and the loop that draws them
 //	promises_test.go  the checks after each step
+//	external_test.go  the actions on a cluster outside Kubernetes
 package model

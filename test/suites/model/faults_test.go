@@ -72,6 +72,10 @@ func (h *history) withoutStore() bool {
 func (h *history) changeLeader() bool {
 	h.notePossibleGap()
 	h.disturbed.begin()
+	if h.external != nil {
+		h.killExternalLeader()
+		return true
+	}
 	var leader string
 	var term uint64
 	h.await("a leader", func(ctx context.Context) error {

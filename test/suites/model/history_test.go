@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/etcdcluster"
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
@@ -38,7 +39,42 @@ func clientActions() []action {
 	}
 }
 
-func allActions() []action {
+// backupKind is the kind of a history's backup.
+type backupKind struct{ name, resource, seedPrefix string }
+
+var (
+	etcdBackup     = backupKind{"EtcdBackup", "etcdbackups", ""}
+	externalBackup = backupKind{"ExternalEtcdBackup", "externaletcdbackups", "x"}
+)
+
+func actionsOf(kind backupKind, s security) []action {
+	switch {
+	case kind == externalBackup:
+		return externalActions()
+	case s == plain: // A saved file runs without TLS, so no certificate could log in.
+		return append(etcdActions(), action{"save", 4, func(h *history) bool { return h.saveAndCompare(h.anyListed) }})
+	}
+	return etcdActions()
+}
+
+func externalActions() []action {
+	return append(clientActions(), []action{
+		{"manager away", 3, (*history).withoutManager},
+		{"store away", 2, (*history).withoutStore},
+		{"snapshot", 6, (*history).takeSnapshot},
+		{"save", 12, func(h *history) bool { return h.saveAndCompare(h.anyListed) }},
+		{"save the latest", 5, func(h *history) bool { return h.saveAndCompare(h.latest) }},
+		{"save the default", 3, func(h *history) bool { return h.saveAndCompare(h.defaultSnapshot) }},
+		{"restore a saved file", 4, (*history).restoreSaved},
+		{"restore a raw snapshot", 5, (*history).restoreRaw},
+		{"wipe", 4, (*history).wipe},
+		{"search the history", 3, (*history).searchHistory},
+		{"recreate the backup", 2, (*history).recreateBackup},
+		{"edit the backup", 3, (*history).editBackup},
+	}...)
+}
+
+func etcdActions() []action {
 	return append(clientActions(), []action{
 		{"manager away", 3, (*history).withoutManager},
 		{"store away", 2, (*history).withoutStore},
@@ -67,6 +103,8 @@ const (
 	plain    security = "no TLS"
 	byHand   security = "TLS, and authentication by hand"
 	declared security = "TLS and spec.etcd.auth"
+	// byPassword is for an external cluster.
+	byPassword security = "a password, and authentication by hand"
 )
 
 // tally counts what histories have done.
@@ -77,7 +115,7 @@ type tally struct {
 	uncertain int
 }
 
-// history is one user with one Etcd, in a namespace and a store of their own.
+// history is one user with one cluster, in a namespace and a store of their own.
 type history struct {
 	t     *testing.T
 	tally *tally
@@ -88,6 +126,7 @@ type history struct {
 	// taken has the names of the actions so far.
 	taken map[string]bool
 
+	kind               backupKind
 	namespace, version string
 	security           security
 	replicas           int
@@ -97,6 +136,12 @@ type history struct {
 	store           *s3.Server
 	proxy           *s3.Proxy
 	client          *clientv3.Client
+	identityFile    string
+	// external is nil if the cluster is an Etcd.
+	external *etcdcluster.Cluster
+	ownCalls callCounter
+	// replacedCondition is the message of ClusterReplaced after the last replacement.
+	replacedCondition string
 
 	timeline timeline
 	ledger   ledger
@@ -112,26 +157,38 @@ type history struct {
 	recordedSince time.Time
 }
 
-// play runs the history of a seed. Consecutive seeds have different versions of etcd.
-func play(t *testing.T, seed uint64, total *tally, continues func(step int) bool) {
-	t.Run(fmt.Sprint(seed), func(t *testing.T) {
-		h := &history{
-			t: t, tally: total, random: rand.New(rand.NewPCG(seed, 0)), broken: map[promise]bool{}, taken: map[string]bool{},
-			version:  []string{"3.5.35", "3.6.16", "3.7.3"}[seed%3],
-			security: []security{plain, byHand, declared}[seed/3%3],
-			// On fake nodes, peers connect from an address that Quorate's certificates do not name.
-			replicas: []int{3, 1, 1}[seed/3%3],
-		}
+var versions = []string{"3.5.35", "3.6.16", "3.7.3"}
+
+// newHistory gives consecutive seeds different versions of etcd.
+func newHistory(t *testing.T, kind backupKind, seed uint64, total *tally) *history {
+	h := &history{
+		t: t, kind: kind, tally: total, random: rand.New(rand.NewPCG(seed, 0)), broken: map[promise]bool{}, taken: map[string]bool{},
+		version:  versions[seed%3],
+		security: []security{plain, byHand, declared}[seed/3%3],
+		// On fake nodes, peers connect from an address that Quorate's certificates do not name.
+		replicas: []int{3, 1, 1}[seed/3%3],
+	}
+	if kind == externalBackup {
+		h.security, h.replicas = []security{plain, byPassword}[seed/3%2], 3
+	}
+	return h
+}
+
+// play runs the history of a seed.
+func play(t *testing.T, kind backupKind, seed uint64, total *tally, continues func(step int) bool) {
+	t.Run(fmt.Sprint(kind.seedPrefix, seed), func(t *testing.T) {
+		h := newHistory(t, kind, seed, total)
 		defer func() {
 			if t.Failed() {
-				t.Logf("To repeat: QUORATE_MODEL_SEEDS=%d go test -v -timeout 0 -run TestFixedSeeds ./suites/model", seed)
+				t.Logf("To repeat: QUORATE_MODEL_SEEDS=%s%d go test -v -timeout 0 -run TestFixedSeeds ./suites/model", kind.seedPrefix, seed)
 			}
 		}()
-		h.note("etcd %s, %d members, %s", h.version, h.replicas, h.security)
 		h.setUp()
+		h.applyBackup()
+		h.awaitRecording()
 		for h.step = 1; continues(h.step); h.step++ {
 			h.random = rand.New(rand.NewPCG(seed, uint64(h.step)))
-			h.takeOneOf(allActions())
+			h.takeOneOf(actionsOf(kind, h.security))
 			h.checkPromises()
 		}
 	})

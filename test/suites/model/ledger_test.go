@@ -35,22 +35,25 @@ func clock(at time.Time) string { return at.UTC().Format(time.TimeOnly) }
 
 // snapshot is a snapshot that the backup has listed.
 type snapshot struct {
-	Name       string
-	Time       time.Time
-	Revision   int64
-	UndoOf     string
-	InParts    bool
-	Additional bool
+	Name          string
+	Time          time.Time
+	Revision      int64
+	UndoOf        string
+	InParts       bool
+	Additional    bool
+	OfEarlierEtcd bool
 
 	epoch *epoch
 	// displaced is set once the retention no longer keeps the snapshot.
 	displaced bool
+	// pinned is set if the snapshot was listed after its external cluster had been replaced.
+	pinned bool
 }
 
 func (s snapshot) isOrdinary() bool { return s.UndoOf == "" && !s.Additional }
 
 // isRetained reports whether the snapshot must exist whatever the window needs. No history outlasts a safety snapshot's week.
-func (s snapshot) isRetained() bool { return !s.Additional && !s.displaced }
+func (s snapshot) isRetained() bool { return s.pinned || !s.Additional && !s.displaced }
 
 func (s snapshot) moment() moment {
 	return moment{s.epoch, s.Revision, period{s.Time, s.Time.Add(arrival)}}

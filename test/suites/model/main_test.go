@@ -50,7 +50,7 @@ func run(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 	// The controllers would run the Etcd with which the world has probed admission.
-	if _, err := shared.Kubectl(ctx, world.Admin, "", "delete", "etcds,talosetcdbackups", "--all", "--all-namespaces"); err != nil {
+	if _, err := shared.Kubectl(ctx, world.Admin, "", "delete", "etcds,talosetcdbackups,externaletcdbackups", "--all", "--all-namespaces"); err != nil {
 		return 1, err
 	}
 	return m.Run(), nil
@@ -64,32 +64,42 @@ metadata:
 provisioner: kubernetes.io/host-path
 `
 
-// fullLength is the number of steps in a history. CI plays fixedLength steps, and begins none after fixedTime.
+// fullLength is the number of steps in a history. CI plays at most fixedLength steps.
 const (
 	fullLength  = 80
 	fixedLength = 24
-	fixedTime   = 2 * time.Minute
 )
 
-// TestFixedSeeds plays the beginning of a history, or the whole histories of QUORATE_MODEL_SEEDS.
+// TestFixedSeeds plays the beginnings of two histories, or the whole histories of QUORATE_MODEL_SEEDS.
 func TestFixedSeeds(t *testing.T) {
 	seeds, began := os.Getenv("QUORATE_MODEL_SEEDS"), time.Now()
-	continues := func(step int) bool { return step <= fullLength }
 	if seeds == "" {
-		seeds = "12"
-		continues = func(step int) bool { return step <= fixedLength && time.Since(began) < fixedTime }
+		until := func(limit time.Duration) func(int) bool {
+			return func(step int) bool { return step <= fixedLength && time.Since(began) < limit }
+		}
+		play(t, externalBackup, 3544, &tally{}, until(45*time.Second))
+		play(t, etcdBackup, 12, &tally{}, until(140*time.Second))
+		return
 	}
 	for text := range strings.SplitSeq(seeds, ",") {
-		seed, err := strconv.ParseUint(text, 10, 64)
+		kind := etcdBackup
+		if strings.HasPrefix(text, externalBackup.seedPrefix) {
+			kind = externalBackup
+		}
+		seed, err := strconv.ParseUint(strings.TrimPrefix(text, kind.seedPrefix), 10, 64)
 		if err != nil {
 			t.Fatalf("QUORATE_MODEL_SEEDS: %v", err)
 		}
-		play(t, seed, &tally{}, continues)
+		play(t, kind, seed, &tally{}, func(step int) bool { return step <= fullLength })
 	}
 }
 
-// TestNewSeeds plays new histories for QUORATE_MODEL_FOR. Each of three shards has one version of etcd.
-func TestNewSeeds(t *testing.T) {
+func TestNewSeeds(t *testing.T) { playNewSeeds(t, etcdBackup) }
+
+func TestNewSeedsOfExternalClusters(t *testing.T) { playNewSeeds(t, externalBackup) }
+
+// playNewSeeds plays new histories for QUORATE_MODEL_FOR. Each of three shards has one version of etcd.
+func playNewSeeds(t *testing.T, kind backupKind) {
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("QUORATE_MODEL_FOR"), "15m"))
 	if err != nil {
 		t.Fatalf("QUORATE_MODEL_FOR: %v", err)
@@ -101,7 +111,7 @@ func TestNewSeeds(t *testing.T) {
 	var total tally
 	end := time.Now().Add(duration)
 	for seed := rand.Uint64N(1_000_000)*shards + shard - 1; time.Now().Before(end); seed += shards {
-		play(t, seed, &total, func(step int) bool { return step <= fullLength && time.Now().Before(end) })
+		play(t, kind, seed, &total, func(step int) bool { return step <= fullLength && time.Now().Before(end) })
 	}
 	t.Logf("%d completed restores, %d with a warning instead of the exact access; actions: %v", total.restores, total.uncertain, total.actions)
 	if duration < time.Hour {
@@ -110,7 +120,7 @@ func TestNewSeeds(t *testing.T) {
 	if total.restores < 50 {
 		t.Errorf("want at least 50 completed restores in %s", duration)
 	}
-	for _, a := range allActions() {
+	for _, a := range actionsOf(kind, plain) {
 		if total.actions[a.name] == 0 {
 			t.Errorf("no history had the action %q", a.name)
 		}

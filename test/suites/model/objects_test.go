@@ -27,7 +27,9 @@ const (
 	declaredUser = "checkout"
 )
 
+// setUp creates everything but the backup.
 func (h *history) setUp() {
+	h.note("etcd %s, %d members, %s", h.version, h.replicas, h.security)
 	ctx := h.t.Context()
 	namespace, err := shared.Client().CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "model-"}}, metav1.CreateOptions{})
 	h.must(err)
@@ -44,18 +46,22 @@ func (h *history) setUp() {
 	identity, err := age.GenerateX25519Identity()
 	h.must(err)
 	h.applySecret("store", fmt.Sprintf("identity: %s, accessKeyID: %s, secretAccessKey: %s", identity, s3.AccessKeyID, s3.SecretAccessKey))
-	h.createEtcd(0)
+	h.identityFile = filepath.Join(h.t.TempDir(), "identity.txt")
+	h.must(os.WriteFile(h.identityFile, []byte(identity.String()), 0o600))
+	if h.kind == externalBackup {
+		h.createExternal()
+	} else {
+		h.createEtcd(0)
+	}
 	h.settings = settings{interval: 5 * time.Second, window: pick(h, windows...), retention: 3, schedule: never()}
 	h.recordedSince = time.Now()
-	h.applyBackup()
-	h.awaitRecording()
 }
 
 func (h *history) tearDown() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	h.disconnect()
-	errs := []error{errorOf(shared.Kubectl(ctx, world.Admin, "", "delete", "etcdbackups,etcds", "--all", "-n", h.namespace))}
+	errs := []error{errorOf(shared.Kubectl(ctx, world.Admin, "", "delete", h.kind.resource+",etcds", "--all", "-n", h.namespace))}
 	if manager != nil {
 		errs = append(errs, manager.Stop())
 		manager = nil
@@ -97,10 +103,20 @@ func (o output) says(words string) bool {
 
 // quorate runs the command line. No argument has a space.
 func (h *history) quorate(format string, args ...any) (output, error) {
+	return h.runCommand(fmt.Sprintf(format, args...), nil, "-n", h.namespace, "--kubeconfig", shared.Admin().Kubeconfig)
+}
+
+// quorateOffline runs the command line with the store and the identity, and without Kubernetes.
+func (h *history) quorateOffline(format string, args ...any) (output, error) {
+	env := []string{"KUBECONFIG=" + os.DevNull, "AWS_ACCESS_KEY_ID=" + s3.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + s3.SecretAccessKey}
+	return h.runCommand(fmt.Sprintf(format, args...), env, "--store", "s3://"+s3.Bucket, "--s3-endpoint", h.proxy.URL, "--identity", h.identityFile)
+}
+
+func (h *history) runCommand(line string, env []string, flags ...string) (output, error) {
 	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
 	defer cancel()
-	line := fmt.Sprintf(format, args...)
-	cmd := exec.CommandContext(ctx, shared.Binary, append(strings.Fields(line), "-n", h.namespace, "--kubeconfig", shared.Admin().Kubeconfig)...)
+	cmd := exec.CommandContext(ctx, shared.Binary, append(strings.Fields(line), flags...)...)
+	cmd.Env = append(os.Environ(), env...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
@@ -110,7 +126,7 @@ func (h *history) quorate(format string, args ...any) (output, error) {
 	return output{stdout.String(), stderr.String()}, err
 }
 
-// object has the fields of an Etcd, an EtcdBackup or an EtcdOperation that a user reads.
+// object has the fields of an Etcd, a backup or an EtcdOperation that a user reads.
 type object struct {
 	Metadata metav1.ObjectMeta
 	Status   status
@@ -126,6 +142,7 @@ type status struct {
 
 	// These are a backup's.
 	Snapshots, OtherSnapshots []snapshot
+	MemberURLs                []string
 	Continuous                struct{ Ranges []span }
 }
 
@@ -150,6 +167,11 @@ func (h *history) get(name string, into any) {
 
 func (h *history) etcd(name string) (o object) {
 	h.get("etcds/"+name, &o)
+	return o
+}
+
+func (h *history) backup() (o object) {
+	h.get(h.kind.resource+"/"+backupName, &o)
 	return o
 }
 
@@ -187,7 +209,10 @@ func (h *history) saveEvidence() string {
 	dir := filepath.Join(shared.Root, "bin", "test-results", fmt.Sprintf("%s-step-%d-%d", h.namespace, h.step, len(h.broken)))
 	// Missing evidence must not hide the failure itself.
 	_ = os.CopyFS(filepath.Join(dir, "bucket"), os.DirFS(filepath.Join(h.store.Buckets, s3.Bucket)))
-	objects, _ := shared.Kubectl(h.t.Context(), world.Admin, "", "get", "etcds,etcdbackups,etcdoperations", "-o", "yaml", "-n", h.namespace)
+	if h.external != nil {
+		_ = os.CopyFS(filepath.Join(dir, "etcd"), os.DirFS(filepath.Join(h.external.Dir, "logs")))
+	}
+	objects, _ := shared.Kubectl(h.t.Context(), world.Admin, "", "get", "etcds,etcdoperations,"+h.kind.resource, "-o", "yaml", "-n", h.namespace)
 	events, _ := shared.Kubectl(h.t.Context(), world.Admin, "", "get", "pods,pvc,events", "-n", h.namespace)
 	log, _ := os.ReadFile(filepath.Join(shared.Dir, "logs", h.namespace+".log"))
 	for name, text := range map[string]string{"objects.yaml": objects.Stdout, "events.txt": events.Stdout, "manager.log": string(log)} {

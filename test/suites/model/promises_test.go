@@ -35,6 +35,9 @@ const (
 	unneededGoes       promise = "nothing stays that neither the retention nor the window needs"
 	noFalseAlarm       promise = "no alarm is false"
 	noSilentGap        promise = "no gap is silent"
+	listedIsSaved      promise = "what was listed can be saved"
+	revisionRises      promise = "a saved file starts compacted, above every revision so far"
+	replacedIsExact    promise = "each restore or wipe of an external cluster is reported, and nothing else"
 )
 
 // settling is how long a status may take to show a change, including a new manager's election.
@@ -60,6 +63,9 @@ func (h *history) checkPromises() {
 	h.checkList()
 	h.checkContents()
 	h.checkAlarms()
+	if h.external != nil {
+		h.check(replacedIsExact, settling, h.checkReplacements)
+	}
 }
 
 // checkLiveState finds keys that vanish after a restore, and refused operations that have changed something.
@@ -75,8 +81,7 @@ func (h *history) checkLiveState() {
 
 // list reads the backup's status, and enters everything that it lists into the ledger.
 func (h *history) list() status {
-	var b object
-	h.get("etcdbackups/"+backupName, &b)
+	b := h.backup()
 	for i := range b.Status.Snapshots {
 		s := &b.Status.Snapshots[i]
 		s.Revision = max(s.Revision, 1) // That of an empty cluster is left out.
@@ -189,6 +194,8 @@ func (h *history) checkAlarms() {
 		var isTrue bool
 		switch e.Reason {
 		case "ChangesDamaged", "SnapshotsUnproved", "SnapshotsVanished", "MarkerUnproved": // No history touches the bucket.
+		case "ClusterReplaced":
+			isTrue = h.replacedCondition != ""
 		case "RecordingGap":
 			isTrue = h.overtaken.covers(lastSeen(e))
 		default:
@@ -226,7 +233,8 @@ func (h *history) checkPruned(since time.Time) {
 				ordinary++
 			}
 			isKept := s.epoch.etcd != etcd || s.UndoOf != "" || s.isOrdinary() && ordinary <= h.settings.retention
-			if !isKept && !base.IsZero() {
+			precedesEmptying := h.external != nil && len(s.moment().keys()) > 10*len(listed.Snapshots[0].moment().keys())
+			if !isKept && !precedesEmptying && !base.IsZero() {
 				return fmt.Errorf("%s is still listed, although the window begins after %s", s.Name, clock(cutoff))
 			}
 			if base.IsZero() && s.Time.Before(cutoff) && !s.InParts {

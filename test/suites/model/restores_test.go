@@ -175,11 +175,12 @@ func (h *history) compareLifetimes(want, got *epoch, shown output) error {
 		}
 	}
 	longest := slices.Max(slices.AppendSeq([]int64{3600}, maps.Values(got.lifetimes)))
+	isWarned := shown.says("lifetime was not recorded") || shown.says("of the leases is unknown")
 	for id, lifetime := range got.lifetimes {
 		if lifetime == want.lifetimes[id] {
 			continue
 		}
-		if lifetime < longest || !shown.says("lifetime was not recorded") || slices.Contains(saved, id) {
+		if lifetime < longest || !isWarned || slices.Contains(saved, id) {
 			return fmt.Errorf("lease %x has %d s, want %d s (known to be in the store: %t)", id, lifetime, want.lifetimes[id], slices.Contains(saved, id))
 		}
 	}

@@ -56,7 +56,7 @@ type accessChange struct {
 
 // epoch is the life of one cluster, from the creation of an Etcd or a restore to the next one.
 type epoch struct {
-	// etcd counts the recreations of the Etcd before this epoch.
+	// etcd counts the recreations of the Etcd, or the restores and wipes of an external cluster, before this epoch.
 	etcd int
 	// began is a time at which the cluster did not exist yet.
 	began time.Time

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -117,16 +118,27 @@ func (h *history) storeFields() string {
 	return fmt.Sprintf("identityRef: {name: store}, objectStore: {endpoint: %q, bucket: %s, credentialsRef: {name: store}}", h.proxy.URL, s3.Bucket)
 }
 
+// clusterFields tell a backup its cluster.
+func (h *history) clusterFields() string {
+	if h.external == nil {
+		return fmt.Sprintf("etcdRef: {name: %s}", etcdName)
+	}
+	fields := fmt.Sprintf("endpoints: ['%s']", strings.Join(clientURLs(h.external.Running()), "', '"))
+	if h.security == byPassword {
+		fields += ", credentialsRef: {name: login}"
+	}
+	return fields
+}
+
 func (h *history) applyBackup() {
 	fields := fmt.Sprintf("schedule: %q, retention: %d", h.settings.schedule, h.settings.retention)
 	if h.settings.window > 0 {
 		fields += fmt.Sprintf(", continuous: {interval: %s, window: %s}", h.settings.interval, h.settings.window)
 	}
 	h.note("apply the backup with %s", fields)
-	h.apply("{apiVersion: quorate.dev/v1alpha1, kind: EtcdBackup, metadata: {name: %s}, spec: {etcdRef: {name: %s}, %s, %s}}", backupName, etcdName, h.storeFields(), fields)
+	h.apply("{apiVersion: quorate.dev/v1alpha1, kind: %s, metadata: {name: %s}, spec: {%s, %s, %s}}", h.kind.name, backupName, h.clusterFields(), h.storeFields(), fields)
 	h.await("the backup to be reconciled", func(context.Context) error {
-		var b object
-		h.get("etcdbackups/"+backupName, &b)
+		b := h.backup()
 		return require(b.Status.ObservedGeneration == b.Metadata.Generation, "it has observed generation %d", b.Status.ObservedGeneration)
 	})
 }
@@ -159,7 +171,7 @@ func (h *history) editBackup() bool {
 
 func (h *history) recreateBackup() bool {
 	h.note("delete the backup")
-	h.kubectl("", "delete", "etcdbackup", backupName)
+	h.kubectl("", "delete", h.kind.resource, backupName)
 	h.disturbed.begin()
 	if time.Since(h.outageEnded) < settling { // The status is gone before a manager could store it, so only the store is left.
 		h.ledger.forgetIdleTime(time.Now().Add(-storeLag))
