@@ -89,6 +89,18 @@ type EtcdConfig struct {
 	// +optional
 	Defragmentation Defragmentation `json:"defragmentation,omitzero"`
 
+	// additionalAdvertisePeerURLs gives each member peer URLs at which members
+	// outside this Kubernetes cluster reach it. You provide the load balancers or
+	// node ports. It requires peer TLS, and turns off etcd's comparison of a peer's
+	// certificate with its source address. Setting or unsetting it starts a
+	// rolling update.
+	// +optional
+	// +listType=map
+	// +listMapKey=memberName
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=9
+	AdditionalAdvertisePeerURLs *AdditionalPeerURLs `json:"additionalAdvertisePeerURLs,omitempty"`
+
 	// bootstrapWithExistingCluster makes this Etcd join an existing etcd cluster
 	// instead of forming a new one. It can be added only at creation. To finish
 	// the migration, remove entries from its members list or unset it: the

@@ -58,6 +58,12 @@ type EtcdStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
 	SourceEndpoints []URL `json:"sourceEndpoints,omitempty"`
+	// additionalPeerURLs lists the URLs from spec.etcd.additionalAdvertisePeerURLs
+	// that this Etcd's voters advertise.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=9
+	AdditionalPeerURLs []MemberPeerURLs `json:"additionalPeerURLs,omitempty"`
 	// clusterID is the etcd cluster ID. Once it is recorded, members only join
 	// this cluster and never form a new one. Only an EtcdOperation changes it.
 	// +optional
