@@ -36,6 +36,8 @@ type Config struct {
 
 	// loginDir is Agent.LoginDir.
 	loginDir string
+	// outside is zero without an OutsideFile.
+	outside Outside
 }
 
 // Settings that come from the pod and not from the shared configuration, so that a change reaches a

@@ -45,6 +45,10 @@ func (a *Agent) judge(ctx context.Context, c *Config, id Identity) (Judgement, e
 	f.Self.JoinHold = a.joinHold()
 	for {
 		v := rejoin.Judge(f)
+		if v.Action == rejoin.Start && v.By == rejoin.ByDisk && c.outside.Shared && a.isRemovedByPeers(ctx, c, disk) {
+			v = rejoin.Verdict{Action: rejoin.Refuse, Err: rejoin.ErrMemberPermanentlyRemoved, By: rejoin.ByList}
+			v.Reason = fmt.Sprintf("%v: another member of cluster %s rejects member %s as removed", v.Err, disk.ClusterID, disk.MemberID)
+		}
 		if !c.testify(ctx, a.Witnesses, v.Action, &f) {
 			return Judgement{v, f}, nil
 		}

@@ -136,6 +136,11 @@ func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error)
 		}
 		return true, a.begin(ctx, c, id, c.founding())
 	case rejoin.StartAsListed:
+		if c.outside.Shared {
+			if err := c.checkLinks(ctx, id, j.Facts.Live); err != nil {
+				return false, fmt.Errorf("%w: %w", errNotYet, err)
+			}
+		}
 		return true, a.begin(ctx, c, id, c.joining(id, j.Facts.Live.Members))
 	}
 	return false, fmt.Errorf("verdict %q: %w", j.Action, errors.ErrUnsupported)
@@ -180,6 +185,9 @@ func (a *Agent) load() (*Config, Identity, error) {
 		c.Etcd = map[string]any{}
 	}
 	maps.Copy(c.Etcd, a.Options)
+	if c.outside, err = a.readOutside(); err != nil {
+		return nil, Identity{}, err
+	}
 	id, err := c.Identify(a.Name)
 	if err != nil {
 		return nil, Identity{}, err
@@ -187,21 +195,34 @@ func (a *Agent) load() (*Config, Identity, error) {
 	return c, id, c.checkDataDir()
 }
 
+var errOtherLearner = fmt.Errorf("%w: another learner must be promoted first", errNotYet)
+
 // join adds the member as a learner; the next look finds the entry and starts as
 // it. etcd allows one learner at a time, and no change while a member is ill.
 func (c *Config) join(ctx context.Context, id Identity, live rejoin.Live, timeout time.Duration) error {
-	if err := c.checkPeers(ctx, live, timeout); err != nil {
-		return err
+	urls := id.PeerURLs
+	switch {
+	case !c.outside.Shared:
+		if err := c.checkPeers(ctx, live, timeout); err != nil {
+			return err
+		}
+	case len(votersOf(live)) < len(live.Members):
+		return errOtherLearner
+	default:
+		if err := c.checkLinks(ctx, id, live); err != nil {
+			return fmt.Errorf("%w: %w", errNotYet, err)
+		}
+		urls = slices.Concat(urls, c.outside.PeerURLs[id.Name])
 	}
 	err := c.through(ctx, live, timeout, func(ctx context.Context, cluster clientv3.Cluster) error {
-		_, err := cluster.MemberAddAsLearner(ctx, id.PeerURLs)
+		_, err := cluster.MemberAddAsLearner(ctx, urls)
 		return err
 	})
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, rpctypes.ErrTooManyLearners):
-		return fmt.Errorf("%w: another learner must be promoted first", errNotYet)
+		return errOtherLearner
 	}
 	return fmt.Errorf("%w: join as a learner: %w", errNotYet, err)
 }

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/base/pause"
 )
 
@@ -76,6 +77,18 @@ func (a *Agent) promote(ctx context.Context) (done bool, err error) {
 		return false, fmt.Errorf("%w: %d of %d", errSurplus, id.Ordinal, c.Cluster.Replicas)
 	case !m.Started():
 		return false, errUnpublished
+	case c.outside.Shared:
+		// The leader's own client URL may be a name in another Kubernetes cluster.
+		endpoints := c.endpoints()
+		if i := slices.Index(parallel.Map(endpoints, func(endpoint string) bool {
+			status, err := c.statusAt(ctx, endpoint)
+			return err == nil && status.GetLeader() == status.GetHeader().GetMemberId()
+		}), true); i >= 0 {
+			live.Endpoint = endpoints[i]
+		}
+		if err := a.recheckLinks(ctx, live, m.ID); err != nil {
+			return false, err
+		}
 	}
 	return false, c.promote(ctx, live, disk.MemberID, a.ListTimeout)
 }
@@ -102,12 +115,7 @@ var errNoLeader = errors.New("the leader is unknown")
 func (c *Config) callLeader(ctx context.Context, live rejoin.Live, call func(context.Context, clientv3.Cluster) error) error {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
-	client, err := c.connect(ctx, live.Endpoint)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = client.Close() }() // Nothing is written through it.
-	status, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
+	status, err := c.statusAt(ctx, live.Endpoint)
 	if err != nil {
 		return err
 	}
@@ -118,4 +126,15 @@ func (c *Config) callLeader(ctx context.Context, live rejoin.Live, call func(con
 	// A member may also publish the URL of a Service, which leads to any member.
 	url := leader.ClientURLs[max(0, slices.IndexFunc(leader.ClientURLs, func(u string) bool { return strings.Contains(u, "//"+leader.Name+".") }))]
 	return c.callAt(ctx, url, call)
+}
+
+func (c *Config) statusAt(ctx context.Context, endpoint string) (*etcdserverpb.StatusResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, askFor)
+	defer cancel()
+	client, err := c.connect(ctx, endpoint)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = client.Close() }() // Nothing is written through it.
+	return etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
 }

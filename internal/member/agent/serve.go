@@ -31,7 +31,7 @@ const (
 // Serve answers probes at the address, promotes the member, and keeps etcd's
 // configuration true, until the context ends. /readyz answers 200 if the member serves a
 // linearizable read, 503 with the reason if not; /healthz always answers 200. /old-entries is
-// for AskOldEntries, /damage for AskDamage, /disk for AskDisk, /status for AskStatus, and /store for AskStore.
+// for AskOldEntries, /damage for AskDamage, /disk for AskDisk, /status for AskStatus, /peers for AskPeers, and /store for AskStore.
 func (a *Agent) Serve(ctx context.Context, address string) error {
 	if _, _, err := a.load(); err != nil {
 		return err
@@ -83,6 +83,7 @@ func (a *Agent) routes(ctx context.Context) http.Handler {
 	mux.Handle("GET "+damagePath, &cachedAnswer{keep: damageFor, read: func() any { return witnessAnswer(a.damage(ctx)) }})
 	mux.Handle("GET "+diskPath, a.diskHandler(ctx, true))
 	mux.Handle("GET "+storePath, &cachedAnswer{keep: storeFor, read: func() any { return a.checkStore(ctx) }})
+	mux.Handle("GET "+peersPath, &cachedAnswer{keep: statusFor, read: func() any { return a.reportPeers(ctx) }})
 	return mux
 }
 
