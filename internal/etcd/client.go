@@ -53,6 +53,8 @@ type Options struct {
 	// Locate returns the client URLs at which a member may be called, given those that it has
 	// published. If Locate is nil, the published URLs are trusted.
 	Locate func(m guard.Member, published []string) []string
+	// SharedURLs means that Locate may also return the URLs of other members.
+	SharedURLs bool
 }
 
 // DefaultCallTimeout is longer than etcd's own limit (7 s), so that etcd says what

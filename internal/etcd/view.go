@@ -39,6 +39,9 @@ type View struct {
 	Revision int64
 }
 
+// UnknownAddress is the complaint about a member in View.Unlocated.
+const UnknownAddress = "its address is unknown"
+
 // statusTimeout bounds the question to one member: a healthy one answers at once.
 const statusTimeout = 3 * time.Second
 
@@ -90,12 +93,12 @@ func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Me
 			urls = c.options.Locate(members[i], urls)
 		}
 		if len(urls) == 0 {
-			v.Unlocated, complaints[i] = append(v.Unlocated, members[i].Label()), "its address is unknown"
+			v.Unlocated, complaints[i] = append(v.Unlocated, members[i].Label()), UnknownAddress
 			continue
 		}
 		corrupt := slices.Contains(v.Alarms[m.ID], etcdserverpb.AlarmType_CORRUPT.String())
 		asked.Go(func() {
-			status, url, err := c.status(ctx, v.ClusterID, urls)
+			status, url, err := c.statusOf(ctx, v.ClusterID, m.ID, urls)
 			members[i].Healthy, complaints[i] = health(status, err, corrupt)
 			if err == nil {
 				answeredAt[i], revisions[i] = []string{url}, status.GetHeader().GetRevision()

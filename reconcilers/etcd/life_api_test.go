@@ -184,7 +184,7 @@ func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.Cr
 	return nil
 }
 
-// Patch changes finalizers, annotations, the size of a PVC and the spec of a PersistentVolume.
+// Patch changes finalizers, annotations, the data of a Secret, the size of a PVC and the spec of a PersistentVolume.
 func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
 	have, err := s.current(o)
 	if err != nil {
@@ -202,6 +202,9 @@ func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _
 	}
 	if set, ok := o.(*appsv1.StatefulSet); ok {
 		have.(*appsv1.StatefulSet).Spec.Replicas = set.Spec.Replicas
+	}
+	if secret, ok := o.(*corev1.Secret); ok {
+		have.(*corev1.Secret).Data = secret.DeepCopy().Data
 	}
 	have.SetFinalizers(o.GetFinalizers())
 	have.SetAnnotations(o.GetAnnotations())

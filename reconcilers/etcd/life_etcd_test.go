@@ -147,6 +147,9 @@ func (l *life) follow(f rejoin.Facts, ordinal int, disk *played, founders int, c
 			if slices.ContainsFunc(l.members(), func(m guard.Member) bool { return m.Learner || !m.Healthy }) {
 				return "ErrWaited: join as a learner: etcd takes none now"
 			}
+			if outside := l.outside(); outside.Shared {
+				f.Self.PeerURLs = append(f.Self.PeerURLs, outside.PeerURLs[f.Self.Name]...)
+			}
 			l.joined++
 			disk.wrong = slices.ContainsFunc(l.seats, func(m guard.Member) bool { return m.ID == l.leader && l.diskOf(l.ordinal(m.Name)).wrong })
 			l.seats = append(l.seats, guard.Member{ID: l.joined, Name: f.Self.Name, PeerURLs: f.Self.PeerURLs, Learner: true})

@@ -44,6 +44,12 @@ type Conn interface {
 	Close() error
 }
 
+type peerURLSetter interface {
+	SetPeerURLs(ctx context.Context, id uint64, urls []string) error
+}
+
+var _ peerURLSetter = (*etcdclient.Client)(nil)
+
 // Clients are what an Actor needs.
 type Clients struct {
 	Kubernetes client.Client

@@ -64,6 +64,9 @@ func ConfigMap(s *state.Observed, defragment *guard.Member) (*corev1.ConfigMap, 
 	if names := OldDataToDelete(s.Etcd); err == nil && len(names) > 0 {
 		configMap.Data[agent.DeleteOldDataFile] = strings.Join(names, ",")
 	}
+	if err == nil && s.Names.HasAdditionalPeerURLs() {
+		configMap.Data[agent.OutsideFile] = render.Outside(s.Names, s.IsShared() || s.JoiningSource() != nil)
+	}
 	return configMap, err
 }
 

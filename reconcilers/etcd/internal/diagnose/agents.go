@@ -45,6 +45,9 @@ func agentWait(s *state.Observed, pod *corev1.Pod) Problem {
 	p := Problem{Text: "the agent is waiting: " + WithoutIDs(report.Waiting)}
 	if report.PeerUnreachable && s.JoiningSource() != nil {
 		p.Remedy = "The pods must be able to connect to the peer URL of every voter. Open that port to them, or give the member a URL that they can reach with etcdctl member update"
+		if s.Names.HasAdditionalPeerURLs() {
+			p.Remedy = "The pods must reach every voter, and have the same peer CA. A source Etcd needs spec.etcd.additionalAdvertisePeerURLs too, and any other source must accept the pods' source addresses"
+		}
 	}
 	return p
 }

@@ -77,6 +77,9 @@ func unreachableFromSource(s *state.Observed, ordinal int) string {
 	if s.JoiningSource() == nil || pod == nil || !IsEtcdRunning(s, pod) || s.Clock.Since(unreadySince(pod)) < StartTimeout {
 		return ""
 	}
+	if s.Names.HasAdditionalPeerURLs() { // Its agent names the missing connection.
+		return ""
+	}
 	return " and has received no data: the leader of the existing cluster must be able to resolve and reach " + s.Names.PeerURL(pod.Name)
 }
 

@@ -48,8 +48,14 @@ func NoMemberList(s *state.Observed) string {
 	case enough:
 		cause = whyRunningMembersFail(s, c)
 	}
+	if s.Names.HasAdditionalPeerURLs() && s.IsShared() {
+		summary += " The cluster also has members outside this Etcd. " + CheckLink
+	}
 	return Sentences(summary, cause, strings.Join(problems, "; "), Sentences(remedies...))
 }
+
+// CheckLink is the remedy if the members in another Kubernetes cluster cannot be reached.
+const CheckLink = "Check that those members run, and that the link between the two sides works in both directions."
 
 // IsAccessDenied reports whether a member has answered the request for the member list with a refusal.
 func IsAccessDenied(s *state.Observed) bool {

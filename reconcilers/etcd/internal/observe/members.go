@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/go-logr/logr"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -70,7 +71,15 @@ func (o *Observer) RefreshMembers(ctx context.Context) {
 		ReportListError(s, o.Out)
 		return
 	}
+	// A deleted source must hand the cluster over to members whose client URLs it does not know.
+	var reached map[uint64]bool
+	if s.DeletedAt() != nil && s.IsMigrationSource() {
+		reached = o.Remote.ReachedVoters(ctx)
+	}
 	for i, m := range s.View.Members {
+		if reached[m.ID] && s.View.Complaints[m.ID] == etcdclient.UnknownAddress && !slices.Contains(s.Alarmed(etcdserverpb.AlarmType_CORRUPT), m.ID) {
+			s.View.Members[i].Healthy = true
+		}
 		if s.IsCorrupt(m) { // No decision may count on a member with wrong data.
 			s.View.Members[i].Healthy = false
 		}

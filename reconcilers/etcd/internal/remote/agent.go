@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/base/progress"
@@ -64,6 +66,33 @@ func (c *Client) StoreReport(ctx context.Context, ordinal int) (agent.StoreRepor
 		return agent.StoreReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
 	return report, nil
+}
+
+// PeersReport has the agent of an ordinal check the peer URLs. It is zero after an error.
+func (c *Client) PeersReport(ctx context.Context, ordinal int) (agent.PeersReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
+	defer cancel()
+	report, err := agent.AskPeers(ctx, c.agentClient(), c.agentAddress(ordinal))
+	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
+		return agent.PeersReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
+	}
+	return report, nil
+}
+
+// ReachedVoters returns agent.PeersReport.Voters of a healthy member, if an Etcd with additional peer URLs shares its
+// cluster with a voter that the manager does not know to be healthy. It is nil if nothing was checked.
+func (c *Client) ReachedVoters(ctx context.Context) map[uint64]bool {
+	s := c.State
+	if !s.Names.HasAdditionalPeerURLs() || !slices.ContainsFunc(s.ForeignMembers(), func(m guard.Member) bool { return !m.Learner && !m.Healthy }) {
+		return nil
+	}
+	for i := range s.SetReplicas() {
+		if m, _ := s.Member(i); m.Healthy {
+			report, _ := c.PeersReport(ctx, i)
+			return report.Voters
+		}
+	}
+	return nil
 }
 
 // SeedProgress describes the transfer that a seed pod is making, if it takes long. The pod may be nil.

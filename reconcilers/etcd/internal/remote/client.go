@@ -85,7 +85,7 @@ type Client struct {
 
 // Options returns the options of a connection to the members at these client URLs.
 func (c *Client) Options(ctx context.Context, urls ...string) (o etcdclient.Options, err error) {
-	o = etcdclient.Options{Endpoints: urls, Hosts: podAddresses(c.State), ClusterVersion: true, Locate: c.locator(ctx)}
+	o = etcdclient.Options{Endpoints: urls, Hosts: podAddresses(c.State), ClusterVersion: true, Locate: c.locator(ctx), SharedURLs: c.State.Names.HasAdditionalPeerURLs()}
 	access, err := c.access(ctx)
 	if err != nil {
 		return o, err

@@ -107,6 +107,9 @@ func locateForeign(s *state.Observed, sharing []*v1alpha1.Etcd, m guard.Member, 
 		}
 	}
 	urls := slices.DeleteFunc(slices.Clone(published), func(u string) bool { return !slices.Contains(named, hostOf(u)) })
+	if s.Names.HasAdditionalPeerURLs() { // Node ports share a host, so only a member's answer shows which endpoint is its own.
+		urls = append(urls, render.Strings(s.Etcd.Status.SourceEndpoints)...)
+	}
 	if len(urls) > 0 {
 		return urls
 	}

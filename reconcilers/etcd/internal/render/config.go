@@ -34,7 +34,7 @@ func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, accepted
 		config.Etcd[option] = max(1, (defragment.DatabaseSize-defragment.DatabaseInUse)/2>>20)
 	}
 	if n.Settings().ClientTLS != nil {
-		config.TLS = &agent.TLS{CertFile: agentTLSDir + "/tls.crt", KeyFile: agentTLSDir + "/tls.key", CAFile: agentTLSDir + "/ca.crt"}
+		config.TLS = tlsFiles(agentTLSDir)
 	}
 	content, err := yaml.Marshal(config)
 	if err != nil {
@@ -76,7 +76,13 @@ func etcdOptions(n Names, quota int64) map[string]any {
 		options["client-transport-security"] = security
 	}
 	if n.Settings().PeerTLS != nil {
-		options["peer-transport-security"] = transportSecurity(peerTLSDir)
+		security := transportSecurity(peerTLSDir)
+		if n.HasAdditionalPeerURLs() { // A load balancer changes the source address, which etcd would look for in the peer's certificate.
+			security["skip-client-san-verification"] = true
+			// etcd 3.5 has only a flag for that, and ignores flags beside a file. It decodes the file into the flag's field, though.
+			options["PeerTLSInfo"] = map[string]any{"SkipClientSANVerify": true}
+		}
+		options["peer-transport-security"] = security
 	}
 	return options
 }
@@ -98,6 +104,10 @@ func CompactionOf(config *agent.Config) *v1alpha1.AutoCompaction {
 		}
 	}
 	return nil
+}
+
+func tlsFiles(dir string) *agent.TLS {
+	return &agent.TLS{CertFile: dir + "/tls.crt", KeyFile: dir + "/tls.key", CAFile: dir + "/ca.crt"}
 }
 
 func transportSecurity(dir string) map[string]any {

@@ -6,6 +6,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -96,7 +97,7 @@ func (n Names) PVC(ordinal int) string { return DataVolume + "-" + n.Pod(ordinal
 // Ordinal returns the ordinal of a member of this Etcd, given its name or its peer URL.
 func (n Names) Ordinal(member string) (ordinal int, own bool) {
 	for i := range MaxOrdinals {
-		if pod := n.Pod(i); member == pod || member == n.PeerURL(pod) {
+		if pod := n.Pod(i); member == pod || member == n.PeerURL(pod) || slices.Contains(n.AdditionalPeerURLs(pod), member) {
 			return i, true
 		}
 	}

@@ -182,6 +182,9 @@ func (r *Reconciler) plan(ctx context.Context, etcd remote.Authenticator, is *cl
 		if steps, clashes = planUsers(*is, s.Names.Users(), r.users); len(clashes) > 0 {
 			problem = "These users of spec.etcd.auth.users already exist in etcd, and Quorate has not created them: " + strings.Join(clashes, ", ") + ". Delete them with etcdctl, or choose other names."
 		}
+	} else if users := usersWithOtherCredentials(*is, r.users); len(users) > 0 && s.Names.HasAdditionalPeerURLs() {
+		problem = "These users have other credentials in the source, which stop working when the source members are removed: " + strings.Join(users, ", ") +
+			". To keep those credentials, replace the users' Secrets with copies of the source's."
 	}
 	// Enabling comes last, so that applications that already have their credentials see no error.
 	if root := planRoot(*is, password, s.TokenKeyHash); len(root.changes) > 0 && (!isJoined || !is.enabled || password.value != "") {

@@ -131,6 +131,17 @@ func planUsers(is cluster, spec []v1alpha1.EtcdUser, known map[v1alpha1.UserName
 	return steps, clashes
 }
 
+// usersWithOtherCredentials names the users of the spec that Quorate has created for another Etcd, whose Secrets were not copied.
+func usersWithOtherCredentials(is cluster, known map[v1alpha1.UserName]credentials) (users []string) {
+	for _, role := range slices.Sorted(maps.Keys(is.Roles)) {
+		username := login.UserOf(role)
+		if c, isKnown := known[specName(username)]; isKnown && is.enabled && (c.username != username || c.password != "" && !is.passwordMatches[username]) {
+			users = append(users, string(specName(username)))
+		}
+	}
+	return users
+}
+
 func roleOf(user v1alpha1.EtcdUser, c credentials) string {
 	if user.Login == v1alpha1.LoginPassword {
 		return login.Role(v1alpha1.LoginPassword, c.username)

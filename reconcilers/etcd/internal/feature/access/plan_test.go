@@ -48,3 +48,14 @@ func TestPlanUsers(t *testing.T) {
 		}
 	}
 }
+
+func TestUsersWithOtherCredentials(t *testing.T) {
+	is := cluster{enabled: true, Accounts: etcdclient.Accounts{Roles: map[string][]etcdclient.Permission{"quorate:certificate:shop.abc": nil, "quorate:password:report": nil}}}
+	for want, username := range map[string]string{"": "shop.abc", "shop report": "shop.new"} {
+		is.passwordMatches = map[string]bool{"report": want == ""}
+		known := map[v1alpha1.UserName]credentials{"shop": {username: username}, "report": {"report", "secret"}, "added": {username: "added.abc"}}
+		if got := strings.Join(usersWithOtherCredentials(is, known), " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -75,7 +75,7 @@ func (r *Reconciler) WriteSecrets(ctx context.Context) error {
 	}
 	// Peers have their own CA. With a client's certificate, the peer port would bypass authentication.
 	if n.HasManagedPeerTLS() {
-		peers := certificate{secret: render.PeerSecret(n).Name, subject: fixed(certs.Subject{DNSNames: memberNames(n)})}
+		peers := certificate{secret: render.PeerSecret(n).Name, subject: fixed(withAdditionalHosts(n, certs.Subject{DNSNames: memberNames(n)}))}
 		errs = append(errs, r.writeCertificates(ctx, n.PeerCASecret(), []certificate{peers}))
 	}
 	r.Out.SecretMissing = cmp.Or(errs...) != nil
@@ -174,6 +174,17 @@ func serverSubject(n render.Names) certs.Subject {
 			subject.IPAddresses = append(subject.IPAddresses, ip)
 		} else if i < len(settings.DNSNames) {
 			subject.DNSNames = append(subject.DNSNames, name)
+		}
+	}
+	return withAdditionalHosts(n, subject) // The same load balancers lead a joining Etcd to the client port.
+}
+
+func withAdditionalHosts(n render.Names, subject certs.Subject) certs.Subject {
+	for _, host := range n.AdditionalHosts() {
+		if ip := net.ParseIP(host); ip != nil {
+			subject.IPAddresses = append(subject.IPAddresses, ip)
+		} else {
+			subject.DNSNames = append(subject.DNSNames, host)
 		}
 	}
 	return subject

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/dial"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
@@ -48,6 +49,9 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 		code, cause := v1alpha1.ErrListMembers, diagnose.CallFailure(err.Error())
 		if errors.Is(err, remote.ErrTLS) {
 			code, cause = v1alpha1.ErrReadTLS, conditions.OneLine(err)
+		}
+		if s.Names.HasAdditionalPeerURLs() && dial.CauseInText(err.Error()).IsTLS() {
+			cause += " (both sides need the same CAs, so copy the source's Secrets before you create this Etcd)"
 		}
 		r.Out.Fail(code, fmt.Sprintf("Cannot reach the existing cluster at %s: %s. No pod starts until it responds; check spec.etcd.bootstrapWithExistingCluster.clientEndpoints.",
 			strings.Join(render.Strings(source.ClientEndpoints), ", "), cause))
@@ -115,8 +119,9 @@ func (r *Reconciler) matchSourceRelease(source *etcdclient.View) error {
 	return nil
 }
 
-// UpdateSourceMembers keeps status.bootstrapWithExistingClusterMembers in line with the member list.
-func (r *Reconciler) UpdateSourceMembers(context.Context) error {
+// UpdateSourceMembers keeps status.bootstrapWithExistingClusterMembers in line with the member list, and
+// then runs SyncPeerURLs, which must follow the rolling update.
+func (r *Reconciler) UpdateSourceMembers(ctx context.Context) error {
 	s, status := r.State, r.Out.Status
 	if s.View == nil {
 		return nil
@@ -128,7 +133,7 @@ func (r *Reconciler) UpdateSourceMembers(context.Context) error {
 			return !slices.Contains(inSpec, m.Name) && !isListed(s.Names, s.View, m)
 		})
 	}
-	return nil
+	return r.SyncPeerURLs(ctx)
 }
 
 // addSourceMembers records the source members that are in both the spec and the member list.

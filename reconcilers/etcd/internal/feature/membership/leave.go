@@ -42,7 +42,7 @@ func (r *Reconciler) Leave(ctx context.Context) (done bool, _ error) {
 		return true, nil
 	case len(own) == 0:
 		return r.stopJoiningPods(ctx)
-	case isOverdue(s) && isDeletionWaiting(s):
+	case isOverdue(s) && isDeletionWaiting(s) && !isNeededOutside(s):
 		r.Out.Warn(v1alpha1.EventMembersAbandoned, fmt.Sprintf("This Etcd's members could not be removed from the shared cluster within %s. "+
 			"Remove %s with etcdctl member remove.", s.ProgressDeadline(), describeMembers(own)))
 		return true, nil
@@ -110,6 +110,11 @@ func (r *Reconciler) mayLeaveUnanswered() bool {
 	s := r.State
 	if ordinals, _ := s.LastListed(); !s.IsShared() || s.SetReplicas() == 0 && len(ordinals) == 0 || diagnose.IsDecommissioned(s) {
 		return true
+	}
+	if isNeededOutside(s) {
+		r.Out.Await("The shared cluster does not respond, and needs this Etcd's members for its quorum. " + diagnose.CheckLink +
+			" To delete this Etcd without removing its members, unset spec.etcd.additionalAdvertisePeerURLs.")
+		return false
 	}
 	if !isOverdue(s) {
 		r.Out.Await(fmt.Sprintf("The shared cluster does not respond, so this Etcd's members cannot be removed from it safely. After %s, the deletion continues without removing them.", s.ProgressDeadline()))

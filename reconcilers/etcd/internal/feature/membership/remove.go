@@ -76,6 +76,9 @@ func (r *Reconciler) removeMember(ctx context.Context, action *act.Action, leavi
 	if len(urls) == 0 { // Those that stay are unhealthy, or none stays.
 		urls = r.State.VoterURLs(m)
 	}
+	if len(urls) == 0 { // The others are in another Kubernetes cluster.
+		urls = r.State.VoterURLs()
+	}
 	switch err := action.RemoveMember(ctx, urls, m); {
 	case errors.Is(err, etcdclient.ErrUnhealthy) && isRecentlyIntended(r.State, m):
 		r.Out.Await(fmt.Sprintf("Waiting to remove member %s: etcd requires its members to have been connected for a few seconds.", m.Label()))

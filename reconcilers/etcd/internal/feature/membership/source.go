@@ -21,6 +21,8 @@ import (
 func sourceProblems(s *state.Observed, source *etcdclient.View) []string {
 	own := guard.OwnMembers(source.Members, s.Names.Slots(render.MaxOrdinals))
 	switch {
+	case hasNamesake(s, source.Members):
+		return []string{"Its members have the same DNS names as this Etcd's pods, so members would connect to the wrong pod. Create this Etcd with another name or in another namespace."}
 	case len(own) > 0 && len(s.PVCs) > 0: // The Etcd was recreated, and the cluster is waiting for its members.
 		return nil
 	case len(own) > 0:
