@@ -55,7 +55,7 @@ func samplesOf(s *schema.Structural) []any {
 // hints are the values that rules are about, so that these meet often enough.
 // Repetition is weight.
 var hints = map[string][]any{
-	"status.conditions[*].type":   {"ScaleOperationInProgress", "ScaleOperationInProgress", "BootstrappedWithExistingCluster", "Stalled", "Removal", "Ready"},
+	"status.conditions[*].type":   {"ScaleOperationInProgress", "ScaleOperationInProgress", "BootstrappedWithExistingCluster", "Stalled", "Removal", "Ready", "ClusterShared"},
 	"status.conditions[*].status": {"True", "True", "True", "False", "Unknown"},
 	"status.conditions[*].reason": {"ScalingIn", "ScalingOut", "BootstrapMembersRemoval", "NoScaleOperation", "Joining"},
 
@@ -76,6 +76,11 @@ var hints = map[string][]any{
 	"spec.storage.size":                  {"8Gi", "8Gi", "1Gi"},
 	"spec.etcd.quota":                    {"1Gi", "4Gi"},
 	"spec.pod.resources.requests.memory": {"8Gi"},
+
+	"spec.etcd.additionalAdvertisePeerURLs[*].memberName": {"it-0", "it-0", "it-1"},
+	"spec.etcd.additionalAdvertisePeerURLs[*].urls[*]":    {"https://a.example.com:2380"},
+	"status.additionalPeerURLs[*].memberName":             {"it-0", "it-0", "it-1"},
+	"status.additionalPeerURLs[*].urls[*]":                {"https://a.example.com:2380"},
 
 	"spec.etcd.metricsPort": {int64(2381), int64(2381), int64(8081)},
 
@@ -137,6 +142,7 @@ var presence = map[string]float64{
 	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
 	"spec.etcd.options": 0.05, "spec.etcd.tls": 0.25, "spec.service": 0.05, "status.authenticationEnabled": 0.1,
 	"spec.restoreKeys": 0.4, "spec.restoreKeys.backupRef": 0.8, "spec.restoreKeys.snapshot": 0.7, "spec.restoreKeys.plannedRevision": 0.7, "spec.without": 0.6, "spec.clusterID": 0.7,
+	"spec.etcd.additionalAdvertisePeerURLs": 0.1, "status.additionalPeerURLs": 0.8,
 	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,
