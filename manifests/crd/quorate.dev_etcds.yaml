@@ -125,6 +125,49 @@ spec:
               etcd:
                 description: etcd configures etcd itself. All of its fields are optional.
                 properties:
+                  additionalAdvertisePeerURLs:
+                    description: |-
+                      additionalAdvertisePeerURLs gives each member peer URLs at which members
+                      outside this Kubernetes cluster reach it. You provide the load balancers or
+                      node ports. It requires peer TLS, and turns off etcd's comparison of a peer's
+                      certificate with its source address. Setting or unsetting it starts a
+                      rolling update.
+                    items:
+                      description: |-
+                        MemberPeerURLs are the peer URLs that a member has beside its name in the
+                        Kubernetes cluster's DNS.
+                      properties:
+                        memberName:
+                          description: memberName is the name of the member and of
+                            its pod, such as orders-0.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        urls:
+                          description: |-
+                            urls lists 1 to 4 URLs that lead to this member's peer port and to no other
+                            member, such as https://orders-0.example.com:2380.
+                          items:
+                            description: URL is an HTTP or HTTPS URL with a host and
+                              a port, and no path.
+                            maxLength: 300
+                            minLength: 1
+                            pattern: ^https?://[^/\s]+:[0-9]{1,5}$
+                            type: string
+                          maxItems: 4
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - memberName
+                      - urls
+                      type: object
+                    maxItems: 9
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - memberName
+                    x-kubernetes-list-type: map
                   auth:
                     description: auth enables etcd's authentication, and lists the
                       users of your applications.
@@ -784,6 +827,17 @@ spec:
                   reason: FieldValueInvalid
                   rule: '!has(self.metricsPort) || self.metricsPort != self.clientPort
                     && self.metricsPort != self.peerPort && self.metricsPort != 8081'
+                - fieldPath: .additionalAdvertisePeerURLs
+                  message: 'These additional peer URLs are refused: without peer TLS,
+                    anybody who reaches them could read and change all data. Set spec.etcd.tls
+                    or spec.etcd.peerTLS, and write each URL as https://host:port
+                    in lower case. Move a cluster that has formed without peer TLS
+                    with a snapshot. (peer-urls-need-tls)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    !has(self.additionalAdvertisePeerURLs)
+                    || (has(self.peerTLS) || has(self.tls) && self.tls.?peers.orValue(true))
+                      && self.additionalAdvertisePeerURLs.all(m, m.urls.all(u, u.matches(r'^https://([a-z0-9-]+(\.[a-z0-9-]+)*|\[[0-9a-f:]+\]):[0-9]+$')))
                 - fieldPath: .quota
                   message: 'This quota is refused: it must be between 64Mi and 16Gi,
                     and cannot be set together with quotaBackendBytes. Set only quota,
@@ -1487,6 +1541,43 @@ spec:
               observedGeneration: -1
             description: status is the observed state of the cluster. Read-only.
             properties:
+              additionalPeerURLs:
+                description: |-
+                  additionalPeerURLs lists the URLs from spec.etcd.additionalAdvertisePeerURLs
+                  that this Etcd's voters advertise.
+                items:
+                  description: |-
+                    MemberPeerURLs are the peer URLs that a member has beside its name in the
+                    Kubernetes cluster's DNS.
+                  properties:
+                    memberName:
+                      description: memberName is the name of the member and of its
+                        pod, such as orders-0.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    urls:
+                      description: |-
+                        urls lists 1 to 4 URLs that lead to this member's peer port and to no other
+                        member, such as https://orders-0.example.com:2380.
+                      items:
+                        description: URL is an HTTP or HTTPS URL with a host and a
+                          port, and no path.
+                        maxLength: 300
+                        minLength: 1
+                        pattern: ^https?://[^/\s]+:[0-9]{1,5}$
+                        type: string
+                      maxItems: 4
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - memberName
+                  - urls
+                  type: object
+                maxItems: 9
+                type: array
+                x-kubernetes-list-type: atomic
               authenticationEnabled:
                 description: |-
                   authenticationEnabled is true once the controller has found or made etcd's
@@ -2817,6 +2908,17 @@ spec:
             || (oldSelf.spec.?etcd.?tls.hasValue() && !has(oldSelf.spec.etcd.peerTLS) && oldSelf.spec.etcd.tls.?peers.orValue(true))
               == (self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
             || oldSelf.spec.?etcd.?peerTLS.hasValue() && has(oldSelf.status.trusted) && oldSelf.status.trusted.contains('-quorate-pee')
+        - fieldPath: .spec.etcd.additionalAdvertisePeerURLs
+          message: 'A member without an additional peer URL is refused: members outside
+            this Kubernetes cluster could not reach it. Add an entry for each of spec.replicas,
+            whose memberName is the name of the pod, such as orders-0 for the Etcd
+            orders. (peer-urls-for-every-member)'
+          reason: FieldValueInvalid
+          rule: |-
+            !self.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
+            || self.spec.etcd.additionalAdvertisePeerURLs.filter(m, m.memberName.matches('-[0-8]$')
+              && m.memberName.substring(0, m.memberName.size() - 2) == self.metadata.name
+              && int(m.memberName.substring(m.memberName.size() - 1)) < self.spec.replicas).size() == self.spec.replicas
         - fieldPath: .spec.etcd
           message: 'Setting restoreFrom on an existing Etcd is refused: it would have
             no effect. Restore this Etcd with quorate restore etcd, or create a new

@@ -282,6 +282,40 @@ spec:
       change. (peer-tls-issuer-immutable)'
     reason: Forbidden
   - expression: |-
+      !object.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
+      || object.spec.etcd.additionalAdvertisePeerURLs.filter(m, m.memberName.matches('-[0-8]$')
+        && m.memberName.substring(0, m.memberName.size() - 2) == object.metadata.name
+        && int(m.memberName.substring(m.memberName.size() - 1)) < object.spec.replicas).size() == object.spec.replicas
+    message: 'A member without an additional peer URL is refused: members outside
+      this Kubernetes cluster could not reach it. Add an entry for each of spec.replicas,
+      whose memberName is the name of the pod, such as orders-0 for the Etcd orders.
+      (peer-urls-for-every-member)'
+    reason: Invalid
+  - expression: |-
+      variables.specEtcd == null || (
+      !has(variables.specEtcd.additionalAdvertisePeerURLs)
+      || (has(variables.specEtcd.peerTLS) || has(variables.specEtcd.tls) && variables.specEtcd.tls.?peers.orValue(true))
+        && variables.specEtcd.additionalAdvertisePeerURLs.all(m, m.urls.all(u, u.matches(r'^https://([a-z0-9-]+(\.[a-z0-9-]+)*|\[[0-9a-f:]+\]):[0-9]+$')))
+      ) ? true : variables.specEtcd == variables.oldSpecEtcd
+    message: 'These additional peer URLs are refused: without peer TLS, anybody who
+      reaches them could read and change all data. Set spec.etcd.tls or spec.etcd.peerTLS,
+      and write each URL as https://host:port in lower case. Move a cluster that has
+      formed without peer TLS with a snapshot. (peer-urls-need-tls)'
+    reason: Invalid
+  - expression: |-
+      request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
+      has(oldObject.metadata.deletionTimestamp)
+      || !oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'ClusterShared' && c.status == 'True')
+      || oldObject.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, m.urls.all(u,
+        !oldObject.status.?additionalPeerURLs.orValue([]).exists(a, a.memberName == m.memberName && u in a.urls)
+        || object.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).exists(n, n.memberName == m.memberName && u in n.urls)))
+      )
+    message: 'Removing a URL in status.additionalPeerURLs is refused while the cluster
+      also has members of others: they need it to reach that member. Finish or cancel
+      the move, and wait until condition ClusterShared is gone. Until then, you can
+      add URLs. (peer-urls-still-needed)'
+    reason: Forbidden
+  - expression: |-
       request.?subResource.orValue('') != '' || (
       variables.specEtcd.?clientPort == variables.oldSpecEtcd.?clientPort && variables.specEtcd.?peerPort == variables.oldSpecEtcd.?peerPort
       || [?variables.specEtcd.?clientPort].all(client, [?variables.specEtcd.?peerPort].all(peer, client != peer && !(8081 in [client, peer])))
