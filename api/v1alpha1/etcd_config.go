@@ -93,10 +93,10 @@ type EtcdConfig struct {
 	// outside this Kubernetes cluster reach it. You provide the load balancers or
 	// node ports. It requires peer TLS, and turns off etcd's comparison of a peer's
 	// certificate with its source address. Setting or unsetting it starts a
-	// rolling update.
+	// rolling update. A URL that a voter advertises cannot be removed while the
+	// cluster is shared.
 	// +optional
-	// +listType=map
-	// +listMapKey=memberName
+	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=9
 	AdditionalAdvertisePeerURLs *AdditionalPeerURLs `json:"additionalAdvertisePeerURLs,omitempty"`

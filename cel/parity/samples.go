@@ -77,7 +77,7 @@ var hints = map[string][]any{
 	"spec.etcd.quota":                    {"1Gi", "4Gi"},
 	"spec.pod.resources.requests.memory": {"8Gi"},
 
-	"spec.etcd.additionalAdvertisePeerURLs[*].memberName": {"it-0", "it-0", "it-1"},
+	"spec.etcd.additionalAdvertisePeerURLs[*].memberName": {"it-0", "it-0", "it-0", "it-1", "other-0"},
 	"spec.etcd.additionalAdvertisePeerURLs[*].urls[*]":    {"https://a.example.com:2380"},
 	"status.additionalPeerURLs[*].memberName":             {"it-0", "it-0", "it-1"},
 	"status.additionalPeerURLs[*].urls[*]":                {"https://a.example.com:2380"},
@@ -142,7 +142,7 @@ var presence = map[string]float64{
 	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
 	"spec.etcd.options": 0.05, "spec.etcd.tls": 0.25, "spec.service": 0.05, "status.authenticationEnabled": 0.1,
 	"spec.restoreKeys": 0.4, "spec.restoreKeys.backupRef": 0.8, "spec.restoreKeys.snapshot": 0.7, "spec.restoreKeys.plannedRevision": 0.7, "spec.without": 0.6, "spec.clusterID": 0.7,
-	"spec.etcd.additionalAdvertisePeerURLs": 0.1, "status.additionalPeerURLs": 0.8,
+	"spec.etcd.additionalAdvertisePeerURLs": 0.1, "status.additionalPeerURLs": 0.95,
 	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,
