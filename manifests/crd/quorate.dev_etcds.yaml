@@ -131,7 +131,8 @@ spec:
                       outside this Kubernetes cluster reach it. You provide the load balancers or
                       node ports. It requires peer TLS, and turns off etcd's comparison of a peer's
                       certificate with its source address. Setting or unsetting it starts a
-                      rolling update.
+                      rolling update. A URL that a voter advertises cannot be removed while the
+                      cluster is shared.
                     items:
                       description: |-
                         MemberPeerURLs are the peer URLs that a member has beside its name in the
@@ -165,9 +166,7 @@ spec:
                     maxItems: 9
                     minItems: 1
                     type: array
-                    x-kubernetes-list-map-keys:
-                    - memberName
-                    x-kubernetes-list-type: map
+                    x-kubernetes-list-type: atomic
                   auth:
                     description: auth enables etcd's authentication, and lists the
                       users of your applications.
@@ -1528,6 +1527,16 @@ spec:
               rule: |-
                 !(has(self.storage) && has(self.storage.adoptClusterID)
                   && has(self.etcd) && has(self.etcd.bootstrapWithExistingCluster))
+            - fieldPath: .etcd.additionalAdvertisePeerURLs
+              message: 'A member without an additional peer URL is refused: members
+                outside this Kubernetes cluster could not reach it. Add one entry
+                for each of spec.replicas, whose memberName is the name of the pod,
+                such as orders-0 for the Etcd orders. (peer-urls-for-every-member)'
+              reason: FieldValueInvalid
+              rule: |-
+                !self.?etcd.?additionalAdvertisePeerURLs.hasValue()
+                || ['0', '1', '2', '3', '4', '5', '6', '7', '8'].all(i, int(i) >= self.replicas
+                  || self.etcd.additionalAdvertisePeerURLs.exists_one(m, m.memberName.endsWith(i)))
             - fieldPath: .etcd
               message: 'Setting restoreFrom together with storage.adoptClusterID or
                 bootstrapWithExistingCluster is refused: an Etcd can get its initial
@@ -2908,17 +2917,6 @@ spec:
             || (oldSelf.spec.?etcd.?tls.hasValue() && !has(oldSelf.spec.etcd.peerTLS) && oldSelf.spec.etcd.tls.?peers.orValue(true))
               == (self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
             || oldSelf.spec.?etcd.?peerTLS.hasValue() && has(oldSelf.status.trusted) && oldSelf.status.trusted.contains('-quorate-pee')
-        - fieldPath: .spec.etcd.additionalAdvertisePeerURLs
-          message: 'A member without an additional peer URL is refused: members outside
-            this Kubernetes cluster could not reach it. Add an entry for each of spec.replicas,
-            whose memberName is the name of the pod, such as orders-0 for the Etcd
-            orders. (peer-urls-for-every-member)'
-          reason: FieldValueInvalid
-          rule: |-
-            !self.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
-            || self.spec.etcd.additionalAdvertisePeerURLs.filter(m, m.memberName.matches('-[0-8]$')
-              && m.memberName.substring(0, m.memberName.size() - 2) == self.metadata.name
-              && int(m.memberName.substring(m.memberName.size() - 1)) < self.spec.replicas).size() == self.spec.replicas
         - fieldPath: .spec.etcd
           message: 'Setting restoreFrom on an existing Etcd is refused: it would have
             no effect. Restore this Etcd with quorate restore etcd, or create a new

@@ -282,14 +282,23 @@ spec:
       change. (peer-tls-issuer-immutable)'
     reason: Forbidden
   - expression: |-
-      !object.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
-      || object.spec.etcd.additionalAdvertisePeerURLs.filter(m, m.memberName.matches('-[0-8]$')
-        && m.memberName.substring(0, m.memberName.size() - 2) == object.metadata.name
-        && int(m.memberName.substring(m.memberName.size() - 1)) < object.spec.replicas).size() == object.spec.replicas
+      variables.spec == null || (
+      !variables.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
+      || ['0', '1', '2', '3', '4', '5', '6', '7', '8'].all(i, int(i) >= variables.spec.replicas
+        || variables.spec.etcd.additionalAdvertisePeerURLs.exists_one(m, m.memberName.endsWith(i)))
+      ) ? true : variables.spec == variables.oldSpec
     message: 'A member without an additional peer URL is refused: members outside
-      this Kubernetes cluster could not reach it. Add an entry for each of spec.replicas,
+      this Kubernetes cluster could not reach it. Add one entry for each of spec.replicas,
       whose memberName is the name of the pod, such as orders-0 for the Etcd orders.
       (peer-urls-for-every-member)'
+    reason: Invalid
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      oldObject != null && object.spec == oldObject.spec
+      || object.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, m.memberName.matches('^' + request.name + '-[0-8]$'))
+      )
+    message: 'This memberName is refused: the Etcd has no such member. Use the name
+      of the pod, such as orders-0 for the Etcd orders. (peer-urls-name-members)'
     reason: Invalid
   - expression: |-
       variables.specEtcd == null || (
