@@ -31,6 +31,8 @@ type Options struct {
 	Nodes int
 	// Progress hears what is being done, a line each. Nil means standard error.
 	Progress io.Writer
+
+	site int // the number in a Network, or 0
 }
 
 // Cluster is a cluster of real nodes that runs. Kill, PowerOn, LoadImage and Stop are not
@@ -99,7 +101,7 @@ func (c *Cluster) prepare(context.Context) (err error) {
 	if c.claim, err = newClaim(); err != nil {
 		return err
 	}
-	c.files, err = newFiles(c.claim, c.options.Nodes)
+	c.files, err = newFiles(c.claim, c.options.Nodes, c.options.site)
 	return err
 }
 

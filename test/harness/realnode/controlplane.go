@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-
-	"github.com/quorate/quorate/test/harness/cluster"
 )
 
 // ControlPlaneEtcd describes the API server's etcd, which has one member and requires client certificates.
@@ -55,16 +53,7 @@ func (c *Cluster) StartControlPlane(ctx context.Context) error {
 	if err := os.Remove(filepath.Join(c.plane.dir, "stopped")); err != nil {
 		return fmt.Errorf("start the control plane: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	err := cluster.Until(ctx, "the API server", func(context.Context) error {
-		_, err := os.Stat(filepath.Join(c.plane.dir, "running"))
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("%w%s", err, lastLines(c.plane.dir, 8, "*.log"))
-	}
-	return nil
+	return c.plane.waitRunning(ctx)
 }
 
 // writeEtcdCertificates writes etcd's own CA and its certificates in kubeadm's layout.

@@ -8,6 +8,8 @@
 // outside, so clusters that run side by side may all use the same addresses; what
 // they would share, a folder and a cgroup, each claims for itself.
 //
+// Network connects several clusters as the internet would: by load balancers only.
+//
 // Talos is a cluster of real Talos nodes made of the same parts. See InTalosNetwork.
 //
 // It takes root and some packages: see Missing. Faults by the thousand, and in

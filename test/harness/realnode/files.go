@@ -26,11 +26,13 @@ const (
 	volumes = 150
 )
 
-func podNetwork(number int) string { return fmt.Sprintf("10.78.%d.0/24", number) }
+// podNetwork differs between the clusters of a Network, so that a test can tell whose pod an address is.
+func (f *files) podNetwork(number int) string { return fmt.Sprintf("10.78.%d.0/24", 32*f.site+number) }
 
 // files writes what the programs read: configuration, certificates, scripts.
 type files struct {
 	nodes     int
+	site      int
 	claim     *claim
 	authority *Authority
 	templates *template.Template
@@ -42,11 +44,12 @@ type values struct {
 	Plane, Services, DNS       string
 	Pods, AllPods              string
 	Sandbox, CoreDNS           string
+	PublicDNS                  string
 	Volumes                    []string
 	DNSReplicas                int
 }
 
-func newFiles(claim *claim, nodes int) (*files, error) {
+func newFiles(claim *claim, nodes, site int) (*files, error) {
 	authority, err := NewAuthority("nodes")
 	if err != nil {
 		return nil, err
@@ -55,7 +58,7 @@ func newFiles(claim *claim, nodes int) (*files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the templates: %w", err)
 	}
-	f := &files{nodes: nodes, claim: claim, authority: authority, templates: templates}
+	f := &files{nodes: nodes, site: site, claim: claim, authority: authority, templates: templates}
 	folders := []string{planeName + "/pki/etcd", "images"}
 	for number := 1; number <= nodes; number++ {
 		folders = append(folders, nodeName(number)+"/cni")
@@ -76,6 +79,9 @@ func (f *files) values(name string) values {
 		Dir: filepath.Join(f.claim.dir, name), Cgroup: f.claim.cgroup, Name: name,
 		Plane: planeAddress, Services: services, DNS: dnsAddress, AllPods: allPods,
 		Sandbox: pauseImage, CoreDNS: coreDNSImage, DNSReplicas: min(f.nodes, 2),
+	}
+	if f.site > 0 {
+		v.PublicDNS = routerAddress
 	}
 	for n := range volumes {
 		v.Volumes = append(v.Volumes, fmt.Sprintf("disk-%02d", n))
@@ -140,7 +146,7 @@ func (f *files) plane() error {
 // node writes a node's disk. The archives are what it loads when it first has power.
 func (f *files) node(number int, archives []string) error {
 	v := f.values(nodeName(number))
-	v.Address, v.Pods = nodeAddress(number), podNetwork(number)
+	v.Address, v.Pods = nodeAddress(number), f.podNetwork(number)
 	err := f.render(v, map[string]string{
 		"node.sh": "node.sh", "containerd.toml": "containerd.toml", "cni/pods.conflist": "pods.conflist",
 		"kubelet.yaml": "kubelet.yaml", "kube-proxy.yaml": "kube-proxy.yaml",

@@ -39,14 +39,19 @@ type tools struct {
 }
 
 func (c *Cluster) findTools(ctx context.Context) (err error) {
-	if c.tools.root, err = product.Root(ctx); err != nil {
-		return err
-	}
-	if c.tools.plane, err = c.tools.build(ctx, c.options); err != nil {
-		return err
-	}
-	c.tools.nodes, err = c.tools.build(ctx, c.options, "--nodes")
+	c.tools, err = findTools(ctx, c.options)
 	return err
+}
+
+func findTools(ctx context.Context, options Options) (t tools, err error) {
+	if t.root, err = product.Root(ctx); err != nil {
+		return t, err
+	}
+	if t.plane, err = t.build(ctx, options); err != nil {
+		return t, err
+	}
+	t.nodes, err = t.build(ctx, options, "--nodes")
+	return t, err
 }
 
 // build asks the repository's builder for a folder; what is there is reused.

@@ -13,6 +13,9 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/test/harness/cluster"
 )
 
 // machine is a set of namespaces that live as long as their first process: a node, or
@@ -105,10 +108,32 @@ func (m *machine) run(ctx context.Context, args ...string) (string, error) {
 	enter := []string{"--target", strconv.Itoa(m.cmd.Process.Pid), "--mount", "--uts", "--ipc", "--net", "--pid", "--"}
 	cmd := exec.CommandContext(ctx, "nsenter", append(enter, args...)...)
 	cmd.Env = m.cmd.Env
+	cmd.WaitDelay = 10 * time.Second // The command outlives a killed nsenter, and holds its output open.
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil {
 		return "", fmt.Errorf("%s on %s: %w: %s", strings.Join(args, " "), m.name, err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return stdout.String(), nil
+}
+
+// spawn starts a program in the machine's folder, with its output in NAME.log. The program ends with the machine.
+func (m *machine) spawn(ctx context.Context, name string, args ...string) error {
+	const script = `cd "$1" || exit; shift; "$@" >>"$0.log" 2>&1 &`
+	_, err := m.run(ctx, append([]string{"/bin/sh", "-c", script, name, m.dir}, args...)...)
+	return err
+}
+
+// waitRunning waits until the machine's script has created the file "running".
+func (m *machine) waitRunning(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	err := cluster.Until(ctx, "the start of "+m.name, func(context.Context) error {
+		_, err := os.Stat(filepath.Join(m.dir, "running"))
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w%s", err, lastLines(m.dir, 8, "*.log"))
+	}
+	return nil
 }

@@ -37,12 +37,16 @@ ip route replace "$4" via "$3"
 
 // connect lays the cable between the switch and a node.
 func (c *Cluster) connect(number, pid int) error {
-	args := []string{
-		"--net=/proc/" + strconv.Itoa(c.plane.cmd.Process.Pid) + "/ns/net", "--", "/bin/sh", "-c", cableScript, "cable",
-		nodeName(number), strconv.Itoa(pid), nodeAddress(number), podNetwork(number),
-	}
-	if out, err := exec.Command("nsenter", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("connect %s: %w: %s", nodeName(number), err, bytes.TrimSpace(out))
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
+	defer cancel()
+	return c.plane.configure(ctx, cableScript, nodeName(number), strconv.Itoa(pid), nodeAddress(number), c.files.podNetwork(number))
+}
+
+// configure runs a script in the machine's network. Unlike with run, the script sees this machine's process IDs.
+func (m *machine) configure(ctx context.Context, script string, args ...string) error {
+	enter := []string{"--net=/proc/" + strconv.Itoa(m.cmd.Process.Pid) + "/ns/net", "--", "/bin/sh", "-c", script, "configure"}
+	if out, err := exec.CommandContext(ctx, "nsenter", append(enter, args...)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("configure the network of %s with %v: %w: %s", m.name, args, err, bytes.TrimSpace(out))
 	}
 	return nil
 }
@@ -95,17 +99,22 @@ func enterNetwork(pid int) error {
 	return nil
 }
 
-// listen opens a port on the machine's own loopback address.
-func (m *machine) listen() (listener net.Listener, err error) {
+// listen opens a port on one of the machine's own addresses.
+func (m *machine) listen(address string) (net.Listener, error) {
+	return openOn(m, func() (net.Listener, error) { return net.Listen("tcp", address) })
+}
+
+// openOn opens a socket in a machine's network.
+func openOn[T any](m *machine, open func() (T, error)) (socket T, err error) {
 	var done sync.WaitGroup
 	done.Go(func() {
 		runtime.LockOSThread() // The thread ends with this goroutine, as in dial.
 		if err = enterNetwork(m.cmd.Process.Pid); err == nil {
-			listener, err = net.Listen("tcp", "127.0.0.1:0")
+			socket, err = open()
 		}
 	})
 	done.Wait()
-	return listener, err
+	return socket, err
 }
 
 // forward lets programs outside reach an address on the machine, until the listener is closed.

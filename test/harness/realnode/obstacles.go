@@ -81,7 +81,7 @@ webhooks:
 // AddSlowWebhook registers a webhook for pods and StatefulSets that never responds, and fails open
 // after the default timeout of ten seconds.
 func (e Etcd) AddSlowWebhook(ctx context.Context) (Obstacle, error) {
-	silent, err := e.Cluster.plane.listen() // Nothing accepts its connections.
+	silent, err := e.Cluster.plane.listen("127.0.0.1:0") // Nothing accepts its connections.
 	if err != nil {
 		return Obstacle{}, err
 	}

@@ -8,7 +8,8 @@ authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {c
 authorization: {mode: Webhook}
 tlsCertFile: {{.Dir}}/kubelet.crt
 tlsPrivateKeyFile: {{.Dir}}/kubelet.key
-clusterDNS: [{{.DNS}}]
+# This CoreDNS cannot forward. Resolvers go on to the server of a Network when CoreDNS fails for a name.
+clusterDNS: [{{.DNS}}{{with .PublicDNS}}, {{.}}{{end}}]
 clusterDomain: cluster.local
 # Empty: nothing here leaves the machine.
 resolvConf: {{.Dir}}/resolv.conf
