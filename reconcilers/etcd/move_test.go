@@ -23,10 +23,14 @@ import (
 )
 
 // move is one side of a move. Its strangers are in another Kubernetes cluster.
-type move struct{ *life }
+type move struct {
+	*life
+	// unreached is a member whose peer port the agents cannot reach, even if it is healthy.
+	unreached uint64
+}
 
 func newMove(t *testing.T) move {
-	m := move{newLife(t, 1, v1alpha1.EtcdSpec{
+	m := move{life: newLife(t, 1, v1alpha1.EtcdSpec{
 		Replicas: new(int32(3)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("8Gi"))}, Etcd: &v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}},
 	})}
 	m.r.agents = m
@@ -96,7 +100,7 @@ func (m move) RoundTrip(request *http.Request) (*http.Response, error) {
 		report.Verified, report.Unverified = nil, "another member answers"
 	}
 	for _, member := range m.members() {
-		report.Voters[member.ID] = member.Healthy
+		report.Voters[member.ID] = member.Healthy && member.ID != m.unreached
 	}
 	recorder := httptest.NewRecorder()
 	err := json.NewEncoder(recorder).Encode(report)
@@ -217,24 +221,61 @@ func TestMoveKeepsTheQuorumThroughADeletion(t *testing.T) {
 				m.setLink(false)
 				m.run(45)
 				m.setLink(true)
-				if m.run(20); !m.isReleased() || len(m.strangers) < guard.Quorum(len(m.members())) {
-					m.fatal("the Etcd has not gone, or has left the others without a quorum")
+				if m.run(20); !m.isReleased() || len(m.seats) > 0 {
+					m.fatal("the Etcd has not gone, or has left members behind")
 				}
 			})
 		}
 	}
 }
 
-func TestMoveCanBeGivenUp(t *testing.T) {
-	m := newMoveSource(t, 3)
-	m.setLink(false)
-	m.deleteEtcd()
-	m.run(45)
-	m.wantStatus("unset spec.etcd.additionalAdvertisePeerURLs")
-	m.advertise("")
-	if m.run(1); !m.isReleased() {
-		m.fatal("the Etcd has not gone")
+// Agents join and promote without the manager, and a namesake's members have the same names, so the last list proves nothing.
+func TestMoveDeletionDoesNotRelyOnTheLastList(t *testing.T) {
+	for name, outdate := range map[string]func([]v1alpha1.EtcdMember) []v1alpha1.EtcdMember{
+		"before the join": func(all []v1alpha1.EtcdMember) []v1alpha1.EtcdMember {
+			return slices.DeleteFunc(all, func(m v1alpha1.EtcdMember) bool { return strings.HasPrefix(m.Name, "main-") })
+		},
+		"of namesakes": func([]v1alpha1.EtcdMember) []v1alpha1.EtcdMember {
+			return []v1alpha1.EtcdMember{{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMoveTarget(t)
+			m.run(10)
+			m.setLink(false)
+			e := m.etcd()
+			e.Status.Members = outdate(e.Status.Members)
+			put(m.apiStore, e)
+			m.deleteEtcd()
+			if m.run(45); m.isReleased() {
+				m.fatal("the Etcd has abandoned its voters")
+			}
+		})
 	}
+}
+
+func TestMoveCanBeGivenUp(t *testing.T) {
+	for _, joined := range []int{2, 3} {
+		m := newMoveSource(t, joined)
+		m.setLink(false)
+		m.deleteEtcd()
+		if m.run(45); joined == 3 {
+			m.wantStatus("unset spec.etcd.additionalAdvertisePeerURLs")
+		}
+		m.advertise("")
+		if m.run(1); !m.isReleased() {
+			m.fatal("the Etcd has not gone")
+		}
+	}
+}
+
+func TestMoveReportsBrokenPeerPortsOfHealthyMembers(t *testing.T) {
+	m := newMoveTarget(t)
+	m.run(10)
+	m.r.agents = move{life: m.life, unreached: m.strangers[0].ID}
+	m.run(1)
+	m.wantError(v1alpha1.ErrPeerURLs, "link between")
+	m.wantStatus(string(etcdclient.FormatID(m.strangers[0].ID)), "etcdctl member remove")
 }
 
 // The link breaks before each step of the move in turn.

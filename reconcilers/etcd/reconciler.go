@@ -159,6 +159,7 @@ func (f *features) steps() []holdableStep {
 		step("release kept volumes", f.repair.ReleaseKeptVolumes).despiteHold(),       // It needs the result of the comparison.
 		step("prune ledger", f.membership.PruneLedger).despiteHold(),                  // It needs the volumes to be gone.
 		step("update source members", f.membership.UpdateSourceMembers).despiteHold(), // It needs a list that no removal has outdated.
+		step("sync peer URLs", f.membership.SyncPeerURLs).despiteHold(),               // It waits for a rolling update.
 	}
 }
 

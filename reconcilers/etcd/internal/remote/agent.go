@@ -80,10 +80,10 @@ func (c *Client) PeersReport(ctx context.Context, ordinal int) (agent.PeersRepor
 }
 
 // ReachedVoters returns agent.PeersReport.Voters of a healthy member, if an Etcd with additional peer URLs shares its
-// cluster with a voter that the manager does not know to be healthy. It is nil if nothing was checked.
+// cluster with other voters. A healthy client port says nothing about the peer port. It is nil if nothing was checked.
 func (c *Client) ReachedVoters(ctx context.Context) map[uint64]bool {
 	s := c.State
-	if !s.Names.HasAdditionalPeerURLs() || !slices.ContainsFunc(s.ForeignMembers(), func(m guard.Member) bool { return !m.Learner && !m.Healthy }) {
+	if !s.Names.HasAdditionalPeerURLs() || !slices.ContainsFunc(s.ForeignMembers(), func(m guard.Member) bool { return !m.Learner }) {
 		return nil
 	}
 	for i := range s.SetReplicas() {

@@ -119,9 +119,8 @@ func (r *Reconciler) matchSourceRelease(source *etcdclient.View) error {
 	return nil
 }
 
-// UpdateSourceMembers keeps status.bootstrapWithExistingClusterMembers in line with the member list, and
-// then runs SyncPeerURLs, which must follow the rolling update.
-func (r *Reconciler) UpdateSourceMembers(ctx context.Context) error {
+// UpdateSourceMembers keeps status.bootstrapWithExistingClusterMembers in line with the member list.
+func (r *Reconciler) UpdateSourceMembers(context.Context) error {
 	s, status := r.State, r.Out.Status
 	if s.View == nil {
 		return nil
@@ -133,7 +132,7 @@ func (r *Reconciler) UpdateSourceMembers(ctx context.Context) error {
 			return !slices.Contains(inSpec, m.Name) && !isListed(s.Names, s.View, m)
 		})
 	}
-	return r.SyncPeerURLs(ctx)
+	return nil
 }
 
 // addSourceMembers records the source members that are in both the spec and the member list.

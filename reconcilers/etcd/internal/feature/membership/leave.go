@@ -42,7 +42,7 @@ func (r *Reconciler) Leave(ctx context.Context) (done bool, _ error) {
 		return true, nil
 	case len(own) == 0:
 		return r.stopJoiningPods(ctx)
-	case isOverdue(s) && isDeletionWaiting(s) && !isNeededOutside(s):
+	case isOverdue(s) && (isDeletionWaiting(s) || s.Names.HasAdditionalPeerURLs()): // Only the status still has the URLs, so the user has given up.
 		r.Out.Warn(v1alpha1.EventMembersAbandoned, fmt.Sprintf("This Etcd's members could not be removed from the shared cluster within %s. "+
 			"Remove %s with etcdctl member remove.", s.ProgressDeadline(), describeMembers(own)))
 		return true, nil
@@ -73,7 +73,7 @@ func isDeletionWaiting(s *state.Observed) bool {
 }
 
 func isOverdue(s *state.Observed) bool {
-	return s.Clock.Since(s.DeletedAt().Time) >= s.ProgressDeadline()
+	return !waitsForLink(s) && s.Clock.Since(s.DeletedAt().Time) >= s.ProgressDeadline()
 }
 
 func describeMembers(members []guard.Member) string {
@@ -111,8 +111,8 @@ func (r *Reconciler) mayLeaveUnanswered() bool {
 	if ordinals, _ := s.LastListed(); !s.IsShared() || s.SetReplicas() == 0 && len(ordinals) == 0 || diagnose.IsDecommissioned(s) {
 		return true
 	}
-	if isNeededOutside(s) {
-		r.Out.Await("The shared cluster does not respond, and needs this Etcd's members for its quorum. " + diagnose.CheckLink +
+	if waitsForLink(s) {
+		r.Out.Await("The shared cluster does not respond, so this Etcd's members cannot be removed from it. " + diagnose.CheckLink +
 			" To delete this Etcd without removing its members, unset spec.etcd.additionalAdvertisePeerURLs.")
 		return false
 	}

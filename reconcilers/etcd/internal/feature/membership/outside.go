@@ -19,7 +19,7 @@ import (
 const maxAdditionalURLs = 4
 
 // SyncPeerURLs makes the members advertise spec.etcd.additionalAdvertisePeerURLs, one member at a time. A member always
-// keeps the URL of its pod, which identifies it, so the Etcd's own members never depend on a load balancer.
+// keeps the URL of its pod, which identifies it, and which the Etcd's own members fall back to if a load balancer fails.
 func (r *Reconciler) SyncPeerURLs(ctx context.Context) error {
 	s := r.State
 	if s.View == nil || !s.Names.HasAdditionalPeerURLs() {
@@ -116,14 +116,15 @@ func (r *Reconciler) setPeerURLs(ctx context.Context, ordinal int, m guard.Membe
 // reportBrokenLink is for the side that keeps the quorum. Its own members are healthy, so nothing else would show the problem.
 func (r *Reconciler) reportBrokenLink(ctx context.Context) {
 	reached := r.Remote.ReachedVoters(ctx)
-	var names []string
+	var unreached []guard.Member
 	for _, m := range r.State.ForeignMembers() {
 		if isReached, isChecked := reached[m.ID]; isChecked && !isReached {
-			names = append(names, m.Label())
+			unreached = append(unreached, m)
 		}
 	}
-	if len(names) > 0 {
-		r.failPeerURLs("This Etcd's members cannot reach %s. %s", conditions.List(names, 5), diagnose.CheckLink)
+	if len(unreached) > 0 {
+		r.failPeerURLs("This Etcd's members cannot reach %s. %s If those members are gone for good, remove them with etcdctl member remove.",
+			describeMembers(unreached), diagnose.CheckLink)
 	}
 }
 
@@ -142,17 +143,8 @@ func hasNamesake(s *state.Observed, members []guard.Member) bool {
 	})
 }
 
-// isNeededOutside reports whether members in another Kubernetes cluster would have no quorum without this Etcd's. A
-// link may be broken for longer than any deadline. Learners count as this Etcd's voters, because the last list may be old.
-func isNeededOutside(s *state.Observed) bool {
-	all, others := len(s.Etcd.Status.Members), 0
-	ordinals, _ := s.LastListed()
-	for _, m := range s.Etcd.Status.Members {
-		if i, own := s.Names.Ordinal(m.Name); own && slices.Contains(ordinals, i) {
-			ordinals = slices.DeleteFunc(ordinals, func(o int) bool { return o == i }) // A second member of that name is not this Etcd's.
-		} else if m.Role == v1alpha1.RoleVoter {
-			others++
-		}
-	}
-	return s.Names.Settings().AdditionalAdvertisePeerURLs != nil && others > 0 && others < guard.Quorum(all)
+// waitsForLink reports whether a deleted Etcd ignores the progress deadline. A link may be broken for longer than any deadline, and
+// the other side cannot see that the Etcd is gone. The last member list does not show whether that side could spare these members.
+func waitsForLink(s *state.Observed) bool {
+	return s.Names.Settings().AdditionalAdvertisePeerURLs != nil
 }
