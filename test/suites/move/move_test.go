@@ -36,6 +36,7 @@ const (
 	waitForURLs = "status.additionalPeerURLs"
 	copySecrets = "adopt-in-namespace"
 	newEtcd     = "clientEndpoints:"
+	cancelMove  = "delete etcd orders-moved"
 	waitForJoin = "condition=BootstrappedWithExistingCluster"
 )
 
@@ -227,7 +228,7 @@ func TestManualOfCancelingAMove(t *testing.T) {
 	source.wantReport(brokenLink)
 	target.wantReport(brokenLink)
 	heal()
-	target.kubectl("wait etcd/orders-moved --for=delete --timeout=15m")
+	target.shell(target.example(cancelMove))
 	source.awaitReady(replicas)
 	app.wantNoDowntime("canceling during a cut")
 
