@@ -315,14 +315,14 @@ spec:
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
       has(oldObject.metadata.deletionTimestamp)
       || !oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'ClusterShared' && c.status == 'True')
-      || oldObject.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, m.urls.all(u,
+      || oldObject.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, object.spec.?etcd.?additionalAdvertisePeerURLs.hasValue() && m.urls.all(u,
         !oldObject.status.?additionalPeerURLs.orValue([]).exists(a, a.memberName == m.memberName && u in a.urls)
         || object.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).exists(n, n.memberName == m.memberName && u in n.urls)))
       )
-    message: 'Removing a URL in status.additionalPeerURLs is refused while the cluster
-      also has members of others: they need it to reach that member. Finish or cancel
-      the move, and wait until condition ClusterShared is gone. Until then, you can
-      add URLs. (peer-urls-still-needed)'
+    message: 'Removing this field, or a URL in status.additionalPeerURLs, is refused
+      while the cluster also has members of others: they need the URLs to reach this
+      Etcd''s members. Finish or cancel the move, and wait until condition ClusterShared
+      is gone. Until then, you can add URLs. (peer-urls-still-needed)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
