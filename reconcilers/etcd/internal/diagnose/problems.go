@@ -152,6 +152,8 @@ func crashRemedy(s *state.Observed, pod *corev1.Pod, c corev1.ContainerStatus) s
 		return logs
 	case isVolumeFull(c):
 		return fullVolumeRemedy
+	case exit.ExitCode == 0 && s.View == nil && s.IsShared() && !s.HasSource():
+		return "etcd exits with code 0 if its member was removed. If the migration has removed all members, the reason of condition Ready soon becomes " + v1alpha1.ReasonDecommissioned
 	case MayBeDamaged(pod) && s.HasFormed() && s.View == nil && s.Etcd.Status.RecoveryCommand == "":
 		return logs + ". " + lostDataRemedy
 	}

@@ -1,0 +1,24 @@
+package diagnose
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+func TestRemovedSourceMembersSuggestNoRecovery(t *testing.T) {
+	exited := corev1.ContainerStatus{Name: render.EtcdContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}
+	pod := &corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{exited}}}
+	for member, want := range map[string]string{"main-0": "recover the quorum", "moved-0": "was removed"} {
+		e := &v1alpha1.Etcd{Status: v1alpha1.EtcdStatus{ClusterID: "1", Members: []v1alpha1.EtcdMember{{Name: member}}}}
+		e.Name = "main"
+		if got := crashRemedy(&state.Observed{Etcd: e, Names: render.Names{Etcd: e}}, pod, exited); !strings.Contains(got, want) {
+			t.Errorf("with member %s: got %q, want %q", member, got, want)
+		}
+	}
+}
