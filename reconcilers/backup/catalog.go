@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -174,23 +172,11 @@ func (c Catalog) others() []Entry {
 
 func (c Catalog) listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
 	for _, e := range entries[:min(len(entries), maxListed)] {
-		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, InParts: e.InParts, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
-		s.OldestRevision, s.AuthenticationEnabled = e.OldestRevision, e.AuthEnabled
+		s := stored.Listed(e.Meta)
+		s.MetadataSum = e.MetaSum
 		s.OfEarlierEtcd = e.Kind().IsTaken() && c.current.EtcdUID != "" && e.EtcdUID != c.current.EtcdUID
-		switch kind := e.Kind(); {
-		case kind == snapshot.KindDerived:
-			s.DerivedFrom = e.Derived.From
-		case !notTaken:
-			s.Additional = kind == snapshot.KindRecordingBase
-		case kind == snapshot.KindImported:
-			s.Imported = true
-		default:
-			s.FirstPart = true
-		}
-		if e.Verified != nil {
-			at := metav1.NewTime(e.Verified.At)
-			s.Verified = &at
-		}
+		// The catalog knows more than the metadata: a record can make a snapshot a first part.
+		s.Imported, s.FirstPart = notTaken && s.Imported, notTaken && e.Kind().IsTaken()
 		out = append(out, s)
 	}
 	return out
