@@ -28,6 +28,7 @@ packages:
       - TestUninstallAndInstallAgain
     minutes: 36
     alone:
+      TestBackUpAControlPlane: 12
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestDrainsWaitDuringADispute: 9
       TestHighUserIDs: 4
@@ -58,6 +59,15 @@ packages:
       TestUpkeepOfSpace: 6
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
+
+  - path: test/suites/move
+    default: long
+    alone:
+      TestClustersShareOnlyLoadBalancers: 5
+      TestManualOfCancelingAMove: 8
+      TestManualOfMoving: 9
+      TestManualOfMovingFromMachines: 8
+      TestMoveOverABreakingLink: 14
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
 
@@ -156,6 +166,11 @@ packages:
   - path: test/suites/model
     default: long
     ci: [TestFixedSeeds]
+    alone:
+      TestExternalMembersAreReplacedWithoutGap: 4
+      TestExternalPasswordAndRestore: 4
+      TestExternalWipeBehindManyWrites: 3
+      TestNewSeedsOfExternalClusters: 18
     sharded: {tests: [TestNewSeeds], shards: 3, minutes: 18}
 
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
