@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/testing/edits"
@@ -257,5 +258,21 @@ func TestKubernetesRevertsToTheEndOfAnEarlierRestore(t *testing.T) {
 	l.wantHeldFor("adopt-cluster=" + stagedCluster.String())
 	metav1.SetMetaDataAnnotation(&l.etcd().ObjectMeta, "quorate.dev/adopt-cluster", stagedCluster.String())
 	l.reconcileRestore(5 * time.Minute)
+	l.wantReadyWith(3)
+}
+
+// A kubelet that still has the later ConfigMap starts the earlier pod with the later cluster.
+func TestKubernetesRevertsARestoreWhoseMembersRun(t *testing.T) {
+	l := settledLife(t, 3)
+	l.etcd().Status.ClusterID = "c1"
+	l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
+		if o.ClusterID != uint64(l.cluster) {
+			return nil, etcdclient.ErrOtherCluster
+		}
+		return l.dial(ctx, o)
+	}
+	l.wantHeldFor("adopt-cluster=" + l.cluster.String())
+	metav1.SetMetaDataAnnotation(&l.etcd().ObjectMeta, "quorate.dev/adopt-cluster", l.cluster.String())
+	l.passFor(5 * time.Minute)
 	l.wantReadyWith(3)
 }

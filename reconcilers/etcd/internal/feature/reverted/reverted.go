@@ -30,6 +30,9 @@ type Reconciler struct {
 	Cache, Live client.Reader
 	// CanReadOperations is false if the manager cannot read EtcdOperations.
 	CanReadOperations bool
+
+	// awaitsAdoption is set once AdoptLaterCluster has reported its problem.
+	awaitsAdoption bool
 }
 
 // HoldUnfinishedChange holds an Etcd that a restore has brought back while it was removing or replacing its members.
@@ -101,7 +104,7 @@ func (r *Reconciler) ReportHold(context.Context) error {
 	s := r.State
 	_, isHeld := gate.Held(s.Etcd)
 	switch lost := lostVoters(s); {
-	case laterCluster(s) != "": // AdoptLaterCluster has reported it.
+	case r.awaitsAdoption:
 	case len(lost) > 0 && (isHeld || s.View == nil && s.Etcd.Status.ScaleOperation == nil):
 		r.report(lostVotersText(s, lost))
 	case s.IsHeldWithoutMarker() && !s.HasFormed() && s.IsReplacingCluster():
@@ -116,7 +119,9 @@ func (r *Reconciler) ReportHold(context.Context) error {
 
 // report drops the failures that would put the missing member list down to the network.
 func (r *Reconciler) report(text string) {
-	r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
+	r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool {
+		return f.Code == v1alpha1.ErrListMembers || f.Code == v1alpha1.ErrOtherCluster
+	})
 	r.Out.HoldChanges(v1alpha1.ReasonHeldByRestore, text)
 }
 
