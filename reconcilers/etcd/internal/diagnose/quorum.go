@@ -168,5 +168,6 @@ func CallFailure(text string) string {
 		return string(cause)
 	}
 	parts := strings.Split(conditions.WithoutRPC(text), ": ")
-	return strings.TrimSuffix(strings.Join(strings.Fields(parts[len(parts)-1]), " "), ".")
+	lines := slices.Compact(strings.Split(parts[len(parts)-1], "\n")) // Several endpoints may have failed in the same way.
+	return strings.TrimSuffix(strings.Join(strings.Fields(strings.Join(lines, " ")), " "), ".")
 }

@@ -12,6 +12,7 @@ func TestCallFailure(t *testing.T) {
 		`connection error: desc = "transport: authentication handshake failed: tls: failed to verify certificate: x509: certificate signed by unknown authority"`: "a TLS certificate is signed by an untrusted CA",
 		"defragment: rpc error: code = Unknown desc = write /var/lib/etcd/data/member/snap/db.tmp: no space left on device":                                       "no space left on device",
 		"rpc error: code = Unavailable desc = etcdserver: no leader":                                                                                              "no leader",
+		"list: see the log\nsee the log":  "see the log",
 		"it has raised the alarm CORRUPT": "it has raised the alarm CORRUPT",
 	} {
 		if got := CallFailure(text); got != want {
