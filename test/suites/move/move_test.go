@@ -13,7 +13,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
@@ -166,7 +165,7 @@ func TestMoveOverABreakingLink(t *testing.T) {
 	app := source.start(true)
 	root := source.credentials(rootSecret)
 	target.join()
-	target.wantReport(string(v1alpha1.ErrSourceNotReady))
+	target.wantReport("Cannot reach the existing cluster")
 	app.wantNoDowntime("a cut before the join")
 
 	healSource()
