@@ -41,7 +41,7 @@ func newMoveTarget(t *testing.T) move {
 	m := newMove(t)
 	m.joins(3, "3.6.16")
 	for i, s := range m.strangers {
-		m.strangers[i].PeerURLs = append(s.PeerURLs, "https://"+s.Name)
+		m.strangers[i].PeerURLs = append(m.strangers[i].PeerURLs, "https://"+s.Name)
 	}
 	m.advertise("new")
 	return m
