@@ -142,6 +142,21 @@ func TestKubernetesRevertsAScaleOut(t *testing.T) {
 	}
 }
 
+// An Etcd that adopts its volumes during a migration has no status yet, and its logs list the other side's voters.
+func TestEtcdWithoutAMemberListIsNotHeld(t *testing.T) {
+	l := settledLife(t, 1)
+	l.withBackup()
+	restore := l.backUpKubernetes()
+	l.mustChange(newGate(t), edits.Replicas(3))
+	l.passFor(5 * time.Minute)
+	restore()
+	l.etcd().Status.Members = nil
+	l.reconcileRestore(5 * time.Minute)
+	if _, isHeld := gate.Held(l.etcd()); isHeld {
+		l.fatal("voters that may be another Etcd's cause a hold")
+	}
+}
+
 // Kubernetes goes back to the time before an operation, and to each reconcile up to its commit.
 func TestKubernetesRevertsARestore(t *testing.T) {
 	for passes := -1; ; passes++ {

@@ -76,7 +76,14 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 		return nil
 	}
 	if len(found) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe etcdbackups,externaletcdbackups,talosetcdbackups")
+		resources := "etcdbackups,talosetcdbackups"
+		for _, b := range backups {
+			if _, isExternal := b.(*v1alpha1.ExternalEtcdBackup); isExternal { // An older installation lacks the kind.
+				resources += "," + v1alpha1.ResourceExternalEtcdBackups
+				break
+			}
+		}
+		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe "+resources)
 		return nil
 	}
 	if err := writeSnapshots(cmd.OutOrStdout(), found, o.now()); err != nil || len(recordings) == 0 {

@@ -105,7 +105,7 @@ func (r *Reconciler) ReportHold(context.Context) error {
 	_, isHeld := gate.Held(s.Etcd)
 	switch lost := lostVoters(s); {
 	case r.awaitsAdoption:
-	case len(lost) > 0 && (isHeld || s.View == nil && s.Etcd.Status.ScaleOperation == nil):
+	case len(lost) > 0 && (isHeld || s.View == nil && s.Etcd.Status.ScaleOperation == nil && slices.Max(lost) >= s.Replicas()):
 		r.report(lostVotersText(s, lost))
 	case s.IsHeldWithoutMarker() && !s.HasFormed() && s.IsReplacingCluster():
 		r.report("Kubernetes was restored to a time at which this Etcd was being created from a snapshot. If it has run since, remove spec.etcd.restoreFrom, " +

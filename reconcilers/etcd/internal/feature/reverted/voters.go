@@ -58,7 +58,8 @@ func lostVoters(s *state.Observed) (ordinals []int) {
 func (r *Reconciler) loggedVoters(ctx context.Context) (voters []uint64) {
 	s, disks := r.State, r.Out.Status.Disks
 	lacksLog := slices.ContainsFunc(disks, func(d v1alpha1.MemberDisk) bool { return d.State != v1alpha1.DiskLog })
-	if s.View != nil || lacksLog || s.IsShared() || s.DeletedAt() != nil || isInStatus(s, len(disks)) || s.PVC(len(disks)) != nil {
+	mayBeShared := s.IsShared() || len(s.Etcd.Status.Members) == 0 // An Etcd that adopts its volumes does not know yet.
+	if s.View != nil || lacksLog || mayBeShared || s.DeletedAt() != nil || isInStatus(s, len(disks)) || s.PVC(len(disks)) != nil {
 		return nil
 	}
 	for i := range disks {
