@@ -10,19 +10,19 @@ import (
 	"github.com/quorate/quorate/internal/member/agent"
 )
 
-func (n Names) additionalInSpec() []v1alpha1.MemberPeerURLs {
-	return ptr.Deref(ptr.Deref(n.Etcd.Spec.Etcd, v1alpha1.EtcdConfig{}).AdditionalAdvertisePeerURLs, nil)
+func additionalInSpec(e *v1alpha1.Etcd) []v1alpha1.MemberPeerURLs {
+	return ptr.Deref(ptr.Deref(e.Spec.Etcd, v1alpha1.EtcdConfig{}).AdditionalAdvertisePeerURLs, nil)
 }
 
 // HasAdditionalPeerURLs reports whether the spec has such URLs, or a voter still advertises one. The
 // certificates and the pods must support a URL for as long as other members may use it.
 func (n Names) HasAdditionalPeerURLs() bool {
-	return len(n.additionalInSpec())+len(n.Etcd.Status.AdditionalPeerURLs) > 0
+	return len(additionalInSpec(n.Etcd))+len(n.Etcd.Status.AdditionalPeerURLs) > 0
 }
 
 // AdditionalPeerURLs returns the URLs that the spec gives the member in a pod beside its PeerURL, sorted.
 func (n Names) AdditionalPeerURLs(pod string) []string {
-	for _, m := range n.additionalInSpec() {
+	for _, m := range additionalInSpec(n.Etcd) {
 		if m.MemberName == pod {
 			return n.WithoutPeerURL(pod, Strings(m.URLs))
 		}
@@ -37,7 +37,7 @@ func (n Names) WithoutPeerURL(pod string, urls []string) []string {
 
 // AdditionalHosts returns the DNS names and IP addresses in the URLs of HasAdditionalPeerURLs, sorted.
 func (n Names) AdditionalHosts() (hosts []string) {
-	for _, m := range slices.Concat(n.additionalInSpec(), n.Etcd.Status.AdditionalPeerURLs) {
+	for _, m := range slices.Concat(additionalInSpec(n.Etcd), n.Etcd.Status.AdditionalPeerURLs) {
 		for _, text := range m.URLs {
 			if u, err := url.Parse(string(text)); err == nil {
 				hosts = append(hosts, u.Hostname())
@@ -51,7 +51,7 @@ func (n Names) AdditionalHosts() (hosts []string) {
 // Outside returns the content of agent.OutsideFile.
 func Outside(n Names, isShared bool) string {
 	out := agent.Outside{PeerURLs: map[string][]string{}, Shared: isShared, TLS: tlsFiles(peerTLSDir)}
-	for _, m := range n.additionalInSpec() {
+	for _, m := range additionalInSpec(n.Etcd) {
 		out.PeerURLs[m.MemberName] = n.AdditionalPeerURLs(m.MemberName)
 	}
 	return string(mustJSON(out))
