@@ -122,6 +122,7 @@ func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Back
 	return b, nil
 }
 
+// getAny reads the oldest kind first. A failure of a newer kind must not break a name that worked before that kind existed.
 func (o *options) getAny(ctx context.Context, namespace, name string) (v1alpha1.Backup, error) {
 	var found v1alpha1.Backup
 	var names, failures []string
@@ -129,7 +130,7 @@ func (o *options) getAny(ctx context.Context, namespace, name string) (v1alpha1.
 		switch b, err := o.get(ctx, namespace, kind+"/"+name); {
 		case err == nil:
 			found, names = b, append(names, kind+"/"+name)
-		case !operate.IsKindUnavailable(err):
+		case found == nil && !operate.IsKindUnavailable(err):
 			return nil, err
 		default:
 			failures = append(failures, err.Error())

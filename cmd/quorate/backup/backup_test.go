@@ -17,6 +17,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	yamlv3 "go.yaml.in/yaml/v3"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
@@ -245,4 +246,33 @@ etcd-20300102T140000Z.snapshot.age  no    -         -     -          the snapsho
 	check(t, w.api.Update(t.Context(), b))
 	w.gives(1, "", "the metadata of snapshot etcd-20300102T150000Z.snapshot.age cannot be trusted: the snapshot's origin cannot be verified: it is not signed\n", "verify", "hourly", threeOClock)
 	w.gives(0, snapshotTable+secondRow, "factory/hourly: Nobody vouches for it.\n", "list")
+}
+
+func TestBareNameWhileOneKindCannotBeRead(t *testing.T) {
+	w := newBackupWorld(t)
+	for _, b := range []client.Object{
+		&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "nightly"}},
+		&v1alpha1.ExternalEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "weekly"}},
+	} {
+		check(t, w.api.Create(t.Context(), b))
+	}
+	var failing string
+	w.api = interceptor.NewClient(w.api, interceptor.Funcs{Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+		if fmt.Sprintf("%T", o) == "*v1alpha1."+failing {
+			return apierrors.NewServiceUnavailable(failing + " is unavailable")
+		}
+		return c.Get(ctx, key, o, opts...)
+	}})
+
+	failing = "ExternalEtcdBackup"
+	w.says(0, "list hourly -n factory", threeOClock)
+	w.says(0, "list nightly -n factory", "kubectl describe etcdbackups,talosetcdbackups\n")
+	w.says(1, "list weekly -n factory", "ExternalEtcdBackup is unavailable")
+	failing = "EtcdBackup"
+	w.says(0, "list hourly -n factory", threeOClock)
+	w.says(1, "list weekly -n factory", ": EtcdBackup is unavailable")
+	failing = "TalosEtcdBackup"
+	w.says(1, "list nightly -n factory", "TalosEtcdBackup is unavailable")
+	failing = ""
+	w.says(0, "list weekly -n factory", "kubectl describe etcdbackups,talosetcdbackups,externaletcdbackups\n")
 }
