@@ -75,13 +75,8 @@ func (s tracked) after(all []response, known history, newID string, now time.Tim
 	belongs := known.check
 	if first, found := known.successor(all); found {
 		s.history = newHistory(newID, first, now)
-		// The responses are concurrent, so they cannot be compared with each other's positions.
-		belongs = func(p etcd.Progress) error {
-			if p.ClusterID != first.ClusterID {
-				return errTwoClusters
-			}
-			return nil
-		}
+		// successor has compared the endpoints' cluster IDs. Their positions cannot be compared, because the responses are concurrent.
+		belongs = func(etcd.Progress) error { return nil }
 		all = slices.DeleteFunc(slices.Clone(all), func(r response) bool { return !r.isInSpec })
 	} else if known.id == "" {
 		belongs = func(etcd.Progress) error { return errTwoClusters }

@@ -77,11 +77,8 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	}
 	if len(found) == 0 {
 		resources := "etcdbackups,talosetcdbackups"
-		for _, b := range backups {
-			if _, isExternal := b.(*v1alpha1.ExternalEtcdBackup); isExternal { // An older installation lacks the kind.
-				resources += "," + v1alpha1.ResourceExternalEtcdBackups
-				break
-			}
+		if slices.ContainsFunc(backups, isExternal) { // An older installation lacks the kind.
+			resources += "," + v1alpha1.ResourceExternalEtcdBackups
 		}
 		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe "+resources)
 		return nil
