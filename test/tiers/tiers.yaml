@@ -47,6 +47,7 @@ packages:
       TestRandomCommandsWithoutProtection: 5
       TestHelmInstallsTheSame: 5
       TestManualOfControlPlanes: 9
+      TestManualOfMovingASingleMember: 5
       TestManualOfProduction: 7
       TestManualOfInstallation: 15
       TestManualOfLostQuorum: 8
