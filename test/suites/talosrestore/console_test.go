@@ -173,7 +173,7 @@ func signedMarkers(t *testing.T) restore.Markers {
 
 // markAnotherRestore writes the marker of a restore that somebody's command line is at.
 func markAnotherRestore(t *testing.T) (unmark func()) {
-	m := &restore.Marker{Cluster: restoreworld.Cluster, Epoch: time.Now().Unix(), Owner: restore.Owner{Identity: "elsewhere", Expires: time.Now().Add(time.Hour)}}
+	m := &restore.Marker{Cluster: restoreworld.Cluster, Epoch: time.Now().UnixMilli(), Owner: restore.Owner{Identity: "elsewhere", Expires: time.Now().Add(time.Hour)}}
 	m.Step, m.Target, m.Pinned.Floor = v1alpha1.StepWiping, "cp-1", 1<<60
 	m.Nodes = []restore.Node{{Machine: m.Target, Role: v1alpha1.MachineControlPlane, Address: shared.Talos.Node(m.Target).Endpoint()}}
 	_, err := signedMarkers(t).Create(within(t), m)
