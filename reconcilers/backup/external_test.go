@@ -12,13 +12,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/fakeapi"
 )
 
 // externalShelf is a shelf for an ExternalEtcdBackup, whose cluster is at revision 50 of the history "current".
@@ -36,7 +36,7 @@ func newExternalShelf(t *testing.T) externalShelf {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", CreationTimestamp: metav1.NewTime(start)},
 		Spec:       v1alpha1.ExternalEtcdBackupSpec{Endpoints: []v1alpha1.URL{"http://a:2379"}, IdentityRef: v1alpha1.LocalRef{Name: "identity"}, Schedule: "0 0 1 1 *", Retention: 1},
 	}
-	s.api = fake.NewClientBuilder().WithScheme(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b, identity).Build()
+	s.api = fakeapi.NewBuilder(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b, identity).Build()
 	s.restart()
 	s.r.ExternalStores = func(context.Context, *v1alpha1.ExternalEtcdBackup) (store.Store, error) { return s.disk, nil }
 	s.r.readProgress = hosts{"a": s.cluster}.read

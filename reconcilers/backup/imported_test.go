@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -20,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/fakeapi"
 )
 
 // shelf is an EtcdBackup with a retention of 1 and no snapshot due, whose store the test fills.
@@ -44,7 +44,7 @@ func newShelf(t *testing.T) *shelf {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", CreationTimestamp: metav1.NewTime(start)},
 		Spec:       v1alpha1.EtcdBackupSpec{EtcdRef: v1alpha1.LocalRef{Name: "quay"}, IdentityRef: v1alpha1.LocalRef{Name: "identity"}, Schedule: "0 0 1 1 *", Retention: 1},
 	}
-	s.api = fake.NewClientBuilder().WithScheme(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b,
+	s.api = fakeapi.NewBuilder(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b,
 		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "identity"}, Data: map[string][]byte{v1alpha1.KeyIdentity: []byte(identity.String())}},
 		&v1alpha1.Etcd{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "quay", UID: "e-1"},

@@ -25,7 +25,6 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -35,6 +34,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/internal/testing/fakeapi"
 )
 
 var (
@@ -130,7 +130,7 @@ func newWorld(t *testing.T, edits ...func(*v1alpha1.TalosEtcdBackup)) *world {
 	w := &world{
 		t: t, dir: t.TempDir(), clock: clocktesting.NewFakePassiveClock(start), content: "first", revision: 100, broken: map[string]error{},
 		cutOff: map[string]*etcdThen{}, learners: map[string]bool{},
-		api:    fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(b, &v1alpha1.EtcdBackup{}).WithObjects(objects...).Build(),
+		api:    fakeapi.NewBuilder(scheme).WithStatusSubresource(b, &v1alpha1.EtcdBackup{}).WithObjects(objects...).Build(),
 		stream: func(_ string, r io.Reader) io.Reader { return r },
 	}
 	if w.disk, err = store.NewFolder(w.dir); err != nil {

@@ -14,12 +14,12 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/internal/testing/fakeapi"
 )
 
 var (
@@ -86,7 +86,7 @@ func newWorld(t *testing.T, objects ...client.Object) *world {
 	}
 	w := &world{
 		t: t, clock: clocktesting.NewFakePassiveClock(start), id: 0xc1, members: voters(3), broken: map[string]error{},
-		api: fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(cluster, machine(1)).WithObjects(append(objects, cluster)...).Build(),
+		api: fakeapi.NewBuilder(scheme).WithStatusSubresource(cluster, machine(1)).WithObjects(append(objects, cluster)...).Build(),
 	}
 	w.members[0].Leader = true
 	w.restart()

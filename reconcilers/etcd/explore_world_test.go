@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -24,22 +25,27 @@ type question struct {
 	stalled        bool
 }
 
-func newGate(t *testing.T) *admission {
-	t.Helper()
+// compileRules runs once, because it takes longer than most tests.
+var compileRules = sync.OnceValues(func() (*cel.Engine, error) {
 	catalogue, err := cel.Load(rules.FS, ".")
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	parts, err := cel.Load(rules.FS, rules.Components)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	catalogue.Group, catalogue.Rules = v1alpha1.Group, append(catalogue.Rules, parts.Rules...)
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	engine, err := cel.New(catalogue, crds)
+	return cel.New(catalogue, crds)
+})
+
+func newGate(t *testing.T) *admission {
+	t.Helper()
+	engine, err := compileRules()
 	if err != nil {
 		t.Fatal(err)
 	}

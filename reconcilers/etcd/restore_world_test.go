@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/testing/fakeapi"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
@@ -314,6 +315,6 @@ func (d *destroyed) set() *appsv1.StatefulSet {
 
 // newFakeAPI has a node with room for every pod.
 func newFakeAPI(scheme *runtime.Scheme) *fake.ClientBuilder {
-	return fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&v1alpha1.Etcd{}).WithObjects(readyNode("node-0")).
+	return fakeapi.NewBuilder(scheme).WithStatusSubresource(&v1alpha1.Etcd{}).WithObjects(readyNode("node-0")).
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} })
 }

@@ -18,7 +18,6 @@ import (
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -29,6 +28,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/internal/testing/fakeapi"
 )
 
 // played is a world in memory: an API server, and machines cp-1, cp-2, … with an etcd
@@ -88,7 +88,7 @@ func newPlayed(t *testing.T, engine *cel.Engine, machines ...client.Object) *pla
 			})
 		}
 	}
-	p.api = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
+	p.api = fakeapi.NewBuilder(scheme).WithObjects(objects...).
 		WithStatusSubresource(&v1alpha1.TalosCluster{}, &v1alpha1.TalosMachine{}).Build()
 	return p
 }

@@ -16,7 +16,6 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -26,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/fakeapi"
 )
 
 var (
@@ -91,7 +91,7 @@ func newWorld(t *testing.T, more ...client.Object) *world {
 	}
 	w := &world{t: t, hosting: gate.Here, at: at, clock: clocktesting.NewFakePassiveClock(start), jobs: &fakeJobs{}, revision: 2_000_000_001}
 	w.prep = func(o Order) (*restore.Marker, error) { return w.marker(o.Operation), nil }
-	w.api = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
+	w.api = fakeapi.NewBuilder(scheme).WithObjects(objects...).
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).
 		WithStatusSubresource(quay(), nightly(), order(), plane(1), &v1alpha1.Etcd{}).Build()
 	w.restart()
