@@ -73,7 +73,18 @@ packages:
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
 
   - path: test/suites/admission
-    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestDemo, TestRollingRestartAndRotation]
+    ci:
+      - TestAdmissionRule
+      - TestAnotherNamespace
+      - TestChart
+      - TestChartValues
+      - TestCommandsAcrossLayers
+      - TestDemo
+      - TestInstall
+      - TestManifestsInTheManual
+      - TestManualPassesStrictCheck
+      - TestRollingRestartAndRotation
+      - TestSamples
 
   - path: test/suites/talosmachine
     default: long
@@ -186,9 +197,36 @@ packages:
     ci: [TestCopiedDisk, TestDatabaseWithoutWAL, TestPowerFailure, TestPredecessorsDisks]
     minutes: 6
 
-  - {path: reconcilers/etcd, ci: [TestExplorationFindsFaults, TestMissingImageCostsOnePod]}
+  - path: reconcilers/etcd
+    # Each of these takes more than three seconds.
+    ci:
+      - TestCopyDoesNotOutvoteTheGoodMember
+      - TestDefragmentationOnlyWhenItPays
+      - TestDefragmentationWindow
+      - TestExplorationFindsFaults
+      - TestKubernetesRevertsAScaleOut
+      - TestLargeDatabaseIsDefragmentedByARestart
+      - TestLives
+      - TestMemberThatNeverStartedIsLeftToAPerson
+      - TestMissingImageCostsOnePod
+      - TestMoveEndsDespiteABrokenLink
+      - TestMoveKeepsTheQuorumThroughADeletion
+      - TestPossiblyGoodMemberIsLeftAloneDuringADispute
+      - TestRepairLeavesAlone
+      - TestRepairsAreLimited
+      - TestRestoreDisablesAuthenticationOnlyWithConsent
+      - TestSafetySnapshotIsVoidOnceWritesHaveResumed
+      - TestSlowHashIsNotRepeated
+
+  - path: reconcilers/backup
+    ci:
+      - TestChangesOutlastTheirCluster
+      - TestForgedMetadata
+      - TestOutageOfEtcdDoesNotMultiplyTheListings
+      - TestPartsOutlastADeathAtEveryCall
+      - TestRefusedDeletionsDoNotPreventTheVerification
+
   - {path: reconcilers/restore, ci: [TestForgedMarkers]}
-  - {path: reconcilers/backup, ci: [TestChangesOutlastTheirCluster, TestForgedMetadata]}
   - {path: cel/parity, ci: [TestObjectsAreAsTheAPIServerHasThem, TestPlantedDifferencesAreFound]}
   - {path: internal/restore/running, ci: [TestCrashMatrix]}
   - {path: internal/snapshot/worker, ci: [TestMemory]}
