@@ -60,7 +60,7 @@ func (r *run) nextPause() time.Duration {
 // writeStopFailure ends with the command that resumes the restore with a longer deadline.
 func (r *run) writeStopFailure() string {
 	cause := "The object store may be too slow or unreachable."
-	if err := r.stop.lastErr; err != nil && !r.finalized {
+	if err := r.stop.lastErr; err != nil && r.safetyPhase != safetyFinal {
 		cause = fmt.Sprintf("The last error was: %.200s. To give up the writes that the snapshot lacks, resume with --without-undo.", conditions.OneLine(err))
 	}
 	what := fmt.Sprintf("The safety snapshot cannot be completed within the write stop's deadline of %s, so Quorate resumes etcd's writes. %s", r.stop.limit, cause)

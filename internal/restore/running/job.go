@@ -142,13 +142,8 @@ type run struct {
 	// source says where the snapshot that was verified is.
 	source source
 	// seen is the last observation.
-	seen restoring.Observation
-	// caughtUp and finalized are set once this run is past the two steps that bring the safety snapshot up to date.
-	caughtUp, finalized bool
-	// catchUpFailed is set if the changes may not be recorded, so that a failed second step repeats the first one too.
-	catchUpFailed bool
-	// foundNoQuorum is set if the second step was given up for lack of a quorum, which may still return.
-	foundNoQuorum bool
+	seen        restoring.Observation
+	safetyPhase safetyPhase
 	// stop is nil unless the deadline of a write stop applies.
 	stop *writeStop
 	// refusals count answers without a code in a row.
@@ -242,10 +237,10 @@ func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 		decision = r.decide(ctx)
 	}
 	if r.needsFinalSnapshot(decision) && r.WithoutUndo {
-		r.finalized = true
+		r.safetyPhase = safetyFinal
 		r.marker.Pinned.WarnOfUndo("the restore was resumed with --without-undo")
 	}
-	if r.needsFinalSnapshot(decision) && !r.caughtUp {
+	if r.needsFinalSnapshot(decision) && r.safetyPhase.needsCatchUp() {
 		if err := r.catchUp(ctx); err != nil {
 			return decision, err
 		}

@@ -29,11 +29,26 @@ type Safety interface {
 	Close()
 }
 
+// safetyPhase is how far a run has brought the safety snapshot.
+type safetyPhase int
+
+const (
+	safetyOutdated safetyPhase = iota
+	safetyCaughtUp
+	// safetyCatchUpFailed means that the changes may not be recorded, so a failed final step repeats the catch-up too.
+	safetyCatchUpFailed
+	// safetyLacksQuorum means that the final step was given up for lack of a quorum, which may still return.
+	safetyLacksQuorum
+	safetyFinal
+)
+
+func (p safetyPhase) needsCatchUp() bool { return p == safetyOutdated || p == safetyLacksQuorum }
+
 func (r *run) needsFinalSnapshot(d restoring.Decision) bool {
-	if r.foundNoQuorum && (len(r.servingNodes()) == 0 || r.isWipeRequested()) {
+	if r.safetyPhase == safetyLacksQuorum && (len(r.servingNodes()) == 0 || r.isWipeRequested()) {
 		return false
 	}
-	return r.Safety != nil && !r.finalized && r.marker.Pinned.Undo != "" && d.State.Step == v1alpha1.StepWiping &&
+	return r.Safety != nil && r.safetyPhase != safetyFinal && r.marker.Pinned.Undo != "" && d.State.Step == v1alpha1.StepWiping &&
 		slices.ContainsFunc(d.Acts, func(a restoring.Act) bool { return a.Kind == restoring.ActReset }) &&
 		// Once a wipe has ended the quorum, whatever an earlier process has recorded is final.
 		(len(r.servingNodes()) > 0 || !r.isWipeRequested()) && !r.isWriteStopOverdue()
@@ -50,8 +65,9 @@ func (r *run) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.caughtUp, r.catchUpFailed, r.foundNoQuorum = true, failure != nil, false
+	r.safetyPhase = safetyCaughtUp
 	if failure != nil {
+		r.safetyPhase = safetyCatchUpFailed
 		r.Log.Info("failed to record the changes since the safety snapshot", "why", failure.Error())
 	}
 	if name == r.marker.Pinned.Undo {
@@ -71,15 +87,17 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 		return err
 	}
 	if failure == nil {
-		r.finalized, r.marker.Pinned.UndoWarning = true, ""
+		r.safetyPhase, r.marker.Pinned.UndoWarning = safetyFinal, ""
 		return r.pinSnapshot(ctx, name)
 	}
 	r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
 	if r.stop == nil { // etcd has no quorum, and the restore is its cure.
-		r.foundNoQuorum, r.caughtUp, r.marker.WritesStopped = true, false, wereStopped
+		r.safetyPhase, r.marker.WritesStopped = safetyLacksQuorum, wereStopped
 		return nil
 	}
-	r.caughtUp = !r.catchUpFailed
+	if r.safetyPhase == safetyCatchUpFailed {
+		r.safetyPhase = safetyOutdated
+	}
 	r.stop.hasStalled = errors.Is(failure, progress.ErrStalled)
 	if !r.isWriteStopOverdue() {
 		r.stop.lastErr = failure
@@ -96,7 +114,7 @@ func (r *run) requireSavedWrites(ctx context.Context, d restoring.Decision) erro
 	case !r.canServeAgain():
 	case r.stop.lastErr != nil && r.needsFinalSnapshot(d):
 		return fmt.Errorf("complete the safety snapshot: %w", r.stop.lastErr)
-	case r.finalized && r.behind:
+	case r.safetyPhase == safetyFinal && r.behind:
 		if err := r.push(ctx); err != nil {
 			return fmt.Errorf("record the safety snapshot in the restore marker: %w", err)
 		}
