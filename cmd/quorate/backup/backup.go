@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ type options struct {
 	flags   *genericclioptions.ConfigFlags
 	output  string
 	offline offlineOptions
+	stderr  func() io.Writer
 	// client is made from flags, and stores of it; a test sets all of these.
 	client    client.WithWatch
 	stores    backup.Stores
@@ -59,6 +61,7 @@ func newBackupCommandOf(o *options) *cobra.Command {
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    cli.ShowHelp,
 	}
+	o.stderr = cmd.ErrOrStderr
 	cmd.AddCommand(newNowCommand(o), newImportCommand(o))
 	for _, newReader := range []func(*options) *cobra.Command{
 		newListCommand, newVerifyCommand, newKeysCommand, newGetCommand, newHistoryCommand, newDiffCommand, newExportCommand, newSaveCommand, newUsageCommand,
@@ -130,10 +133,12 @@ func (o *options) getAny(ctx context.Context, namespace, name string) (v1alpha1.
 		switch b, err := o.get(ctx, namespace, kind+"/"+name); {
 		case err == nil:
 			found, names = b, append(names, kind+"/"+name)
-		case found == nil && !operate.IsKindUnavailable(err):
+		case operate.IsKindUnavailable(err):
+			failures = append(failures, err.Error())
+		case found == nil:
 			return nil, err
 		default:
-			failures = append(failures, err.Error())
+			fmt.Fprintf(o.stderr(), "Warning: using %s, although another backup may have that name: %v\n", names[0], err)
 		}
 	}
 	if len(names) > 1 {

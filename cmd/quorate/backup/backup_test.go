@@ -269,7 +269,7 @@ func TestBareNameWhileOneKindCannotBeRead(t *testing.T) {
 	w.says(0, "list nightly -n factory", "kubectl describe etcdbackups,talosetcdbackups\n")
 	w.says(1, "list weekly -n factory", "ExternalEtcdBackup is unavailable")
 	failing = "EtcdBackup"
-	w.says(0, "list hourly -n factory", threeOClock)
+	w.says(0, "list hourly -n factory", threeOClock, "Warning: using talosetcdbackup/hourly", ": EtcdBackup is unavailable")
 	w.says(1, "list weekly -n factory", ": EtcdBackup is unavailable")
 	failing = "TalosEtcdBackup"
 	w.says(1, "list nightly -n factory", "TalosEtcdBackup is unavailable")
