@@ -43,7 +43,7 @@ Without SNAPSHOT, all snapshots and recorded changes of the last --period are se
 the revisions that none of them has are reported on standard error. Recorded changes have a
 time. With SNAPSHOT or --file, the history begins at that snapshot's last compaction.
 
-The column UNDO WITH has the revision at which a deleted or overwritten value can be read.
+The column UNDO WITH has the flags that read a deleted or overwritten value.
 A table has one row for a revision that changed more than ten keys, unless --expand is set.
 
 ` + accessHelp,

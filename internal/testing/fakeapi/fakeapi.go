@@ -8,8 +8,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 )
 
-// NewBuilder returns the builder of a client without managed fields or server-side apply. The default
-// client supports both, but builds a REST mapper of the whole scheme for every write.
+// NewBuilder returns the builder of a client without managed fields. To track those, the default client builds a REST
+// mapper of the whole scheme for every write. Apply only merges into an existing object, so a test must intercept it.
 func NewBuilder(scheme *runtime.Scheme) *fake.ClientBuilder {
 	tracker := clienttesting.NewObjectTracker(scheme, serializer.NewCodecFactory(scheme).UniversalDecoder())
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(tracker)
