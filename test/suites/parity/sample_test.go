@@ -49,8 +49,7 @@ func (p *product) sample(ctx context.Context) (iter.Seq[parity.Pair], error) {
 }
 
 // refused finds enough pairs for each rule of several layers, which it alone
-// refuses: a policy tells no second finding. None is about an object that is being
-// deleted, which cannot always be had. Pairs are shrunk, because few that are drawn break only one rule.
+// refuses: a policy tells no second finding. Pairs are shrunk, because few that are drawn break only one rule.
 func (p *product) refused(ctx context.Context, g *parity.Generator) ([]parity.Pair, error) {
 	missing := map[string]int{}
 	for _, r := range p.rules.Rules {
@@ -59,7 +58,7 @@ func (p *product) refused(ctx context.Context, g *parity.Generator) ([]parity.Pa
 		}
 	}
 	var out []parity.Pair
-	for pair := range g.Pairs(searched, stays) {
+	for pair := range g.Pairs(searched, suitsEveryLayer) {
 		if !slices.ContainsFunc(p.rules.Rules, func(r *cel.Rule) bool { return missing[r.ID] > 0 && r.Resource == pair.Request.Resource }) {
 			continue // Judging takes most of the time.
 		}
@@ -103,7 +102,9 @@ func (p *product) denials(ctx context.Context, pair parity.Pair) (ids []string) 
 	return ids
 }
 
-func stays(p parity.Pair) bool {
+// suitsEveryLayer leaves out the scale subresource, which no policy judges, and objects that are being
+// deleted, which cannot always be stored.
+func suitsEveryLayer(p parity.Pair) bool {
 	metadata, _ := p.Request.OldObject["metadata"].(map[string]any)
-	return metadata["deletionTimestamp"] == nil
+	return p.Request.Subresource != cel.Scale && metadata["deletionTimestamp"] == nil
 }

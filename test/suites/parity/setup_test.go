@@ -10,7 +10,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/dynamic"
 
 	"github.com/quorate/quorate/cel"
@@ -127,9 +126,9 @@ func (s *setup) store(ctx context.Context, p parity.Pair) (*unstructured.Unstruc
 	if given["deletionTimestamp"] != nil && given["finalizers"] == nil {
 		return nil, deleted
 	}
-	metadata := map[string]any{"name": fmt.Sprintf("it-%d", p.Number), "namespace": namespace(p.Number)}
+	metadata := map[string]any{"name": objectName(p), "namespace": namespace(p.Number)}
 	copyMetadata(metadata, given)
-	object := &unstructured.Unstructured{Object: runtime.DeepCopyJSON(p.Request.OldObject)}
+	object := &unstructured.Unstructured{Object: copyWithMemberNames(p, p.Request.OldObject)}
 	object.Object["metadata"] = metadata
 	at := &cel.Request{Resource: p.Request.Resource, Namespace: namespace(p.Number)}
 	return s.write(ctx, resource(s.admin, at), object, given["deletionTimestamp"] != nil)

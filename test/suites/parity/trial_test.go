@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -28,11 +29,30 @@ const namespaces = 50
 
 func namespace(number uint64) string { return fmt.Sprintf("parity-%d", number%namespaces) }
 
+// objectName is the name of a pair's object at the API server. The generator gives all objects the same name.
+func objectName(p parity.Pair) string { return fmt.Sprintf("%s-%d", p.Request.Name, p.Number) }
+
+// copyWithMemberNames copies an object, and renames its members to match objectName, because a rule compares those names.
+func copyWithMemberNames(p parity.Pair, object map[string]any) map[string]any {
+	object = runtime.DeepCopyJSON(object)
+	for _, path := range [][]string{{"spec", "etcd", "additionalAdvertisePeerURLs"}, {"status", "additionalPeerURLs"}} {
+		field, _, _ := unstructured.NestedFieldNoCopy(object, path...)
+		members, _ := field.([]any)
+		for _, item := range members {
+			member := item.(map[string]any)
+			if suffix, isOwn := strings.CutPrefix(member["memberName"].(string), p.Request.Name); isOwn {
+				member["memberName"] = objectName(p) + suffix
+			}
+		}
+	}
+	return object
+}
+
 // newTrial prepares the request of a pair whose old object is stored, if it has
 // one. The new object is not known yet.
 func newTrial(p parity.Pair, old *unstructured.Unstructured) *trial {
 	r := *p.Request
-	r.Namespace, r.Name, r.DryRun = namespace(p.Number), fmt.Sprintf("it-%d", p.Number), true
+	r.Namespace, r.Name, r.DryRun = namespace(p.Number), objectName(p), true
 	if old != nil {
 		r.OldObject = old.Object
 	}
@@ -56,7 +76,7 @@ func sent(p parity.Pair, r *cel.Request) *unstructured.Unstructured {
 			"spec": map[string]any{"replicas": replicas(p.Request.Object)},
 		}}
 	}
-	object := runtime.DeepCopyJSON(p.Sent)
+	object := copyWithMemberNames(p, p.Sent)
 	metadata := metadataOf(r)
 	copyMetadata(metadata, object["metadata"].(map[string]any))
 	object["metadata"] = metadata
