@@ -322,7 +322,7 @@ type Snapshot struct {
 	InParts bool `json:"inParts,omitempty"`
 	// firstPart is true if the snapshot was taken as the first part of a safety
 	// snapshot. It lacks the last writes before that restore, and is listed in
-	// otherSnapshots until another snapshot has its data.
+	// otherSnapshots. Recorded changes may need it as their base.
 	// +optional
 	FirstPart bool `json:"firstPart,omitempty"`
 	// additional is true if the snapshot was taken only for the continuous

@@ -182,3 +182,17 @@ func TestEmptySnapshotOfAnEarlierEtcdIsNoDefault(t *testing.T) {
 		t.Errorf("got %s", text)
 	}
 }
+
+func TestFirstPartAfterAMismatchIsASoundBase(t *testing.T) {
+	mismatch := metav1.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)
+	e, b := &v1alpha1.Etcd{}, &v1alpha1.EtcdBackup{}
+	e.Status.Repair.LastMismatch = mismatch
+	for offset, wantWarning := range map[time.Duration]bool{-time.Minute: true, time.Minute: false} {
+		b.Status.OtherSnapshots = []v1alpha1.Snapshot{{Name: "first part", Time: metav1.NewTime(mismatch.Add(offset)), FirstPart: true}}
+		var p EtcdPlan
+		p.Order.Restore = &v1alpha1.SnapshotChoice{Target: &v1alpha1.RestoreTarget{Latest: true}}
+		if p.warnOfMismatch(e, b); (len(p.Lost) > 0) != wantWarning {
+			t.Errorf("taken %s after the mismatch: the plan says %q", offset, p.Lost)
+		}
+	}
+}

@@ -595,7 +595,7 @@ spec:
                       description: |-
                         firstPart is true if the snapshot was taken as the first part of a safety
                         snapshot. It lacks the last writes before that restore, and is listed in
-                        otherSnapshots until another snapshot has its data.
+                        otherSnapshots. Recorded changes may need it as their base.
                       type: boolean
                     imported:
                       description: |-
@@ -752,7 +752,7 @@ spec:
                       description: |-
                         firstPart is true if the snapshot was taken as the first part of a safety
                         snapshot. It lacks the last writes before that restore, and is listed in
-                        otherSnapshots until another snapshot has its data.
+                        otherSnapshots. Recorded changes may need it as their base.
                       type: boolean
                     imported:
                       description: |-

@@ -157,12 +157,12 @@ func (c Catalog) snapshots() []v1alpha1.Snapshot { return c.listOf(c.listed(), f
 // otherSnapshots is status.otherSnapshots.
 func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return c.listOf(c.others(), true) }
 
-// others are the snapshots that are restored only by name, newest first. A first part is among them until another
-// snapshot has its data, because it is all that is left if the second part is lost.
+// others are the snapshots that are restored only by name, newest first. A first part is among them for as long as
+// it is kept: it is all that is left if the second part is lost, and can be the only base of recorded changes.
 func (c Catalog) others() []Entry {
-	out, spent := slices.Clone(c.NotTaken), c.spentParts(c.records)
+	out := slices.Clone(c.NotTaken)
 	for _, e := range c.Whole {
-		if c.isPart(e) && !slices.ContainsFunc(spent, func(p spentPart) bool { return p.Name == e.Name }) {
+		if c.isPart(e) {
 			out = append(out, e)
 		}
 	}

@@ -110,6 +110,29 @@ func TestNewStoreThatFailsAtFirstHasLostNothing(t *testing.T) {
 	}
 }
 
+// A first part can be the only base of a range, so users must be able to name it.
+func TestFirstPartIsListedWhileItIsKept(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		w.begin(nightly.Name)
+		w.setContinuous(everyMinute)
+		w.stopWrites()
+		w.saveSecondPart()
+		w.end()
+		w.lists("103* 100")
+		if name := w.firstPart(); !slices.Contains(w.files(), name) {
+			w.t.Errorf("%s is listed, and the store has %v", name, w.files())
+		}
+		w.setContinuous(nil)
+		for range 3 {
+			w.write(8 * 24 * time.Hour)
+			w.run()
+		}
+		if others := w.get().Status.OtherSnapshots; len(others) > 0 || w.warned("") {
+			w.t.Errorf("after its changes have expired, %+v is listed, or there was a warning", others)
+		}
+	})
+}
+
 func TestSafetySnapshotDoesNotShortenTheRanges(t *testing.T) {
 	earlier := start.Add(-time.Hour)
 	c := Catalog{Whole: []Entry{{Meta: snapshot.Meta{Time: start, UndoOf: "rewind"}}, {Meta: snapshot.Meta{Time: earlier}}}}

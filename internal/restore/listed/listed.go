@@ -65,7 +65,7 @@ func (v View) Base(t *v1alpha1.RestoreTarget) (base v1alpha1.Snapshot) {
 		base, _ = v.Snapshot(string(t.BaseSnapshot))
 		return base
 	}
-	for _, s := range v.Snapshots {
+	for _, s := range v.bases() {
 		if s.OfEarlierEtcd || s.DataDisputed {
 			continue
 		}
@@ -85,10 +85,20 @@ func precedes(s v1alpha1.Snapshot, t *v1alpha1.RestoreTarget) bool {
 	return t.Latest || t.Time != nil && !t.Time.Before(&s.Time) || t.Revision > 0 && s.Revision <= t.Revision
 }
 
+// MayBeBase reports whether recorded changes may follow a snapshot. After a gap, they may follow only a first part.
+func MayBeBase(s v1alpha1.Snapshot) bool { return s.IsTaken() || s.FirstPart }
+
+// bases returns the snapshots that recorded changes may follow, newest first.
+func (v View) bases() []v1alpha1.Snapshot {
+	bases := slices.DeleteFunc(v.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return !MayBeBase(s) })
+	slices.SortStableFunc(bases, func(a, b v1alpha1.Snapshot) int { return b.Time.Compare(a.Time.Time) })
+	return bases
+}
+
 // EarlierBase returns a snapshot of an earlier Etcd that may lead to a target.
 func (v View) EarlierBase(t *v1alpha1.RestoreTarget) (v1alpha1.Snapshot, bool) {
 	isReached := t.Revision == 0 || slices.ContainsFunc(v.EarlierEtcds, func(e v1alpha1.EarlierEtcd) bool { return t.Revision <= e.Revision })
-	for _, s := range v.Snapshots {
+	for _, s := range v.bases() {
 		switch holds := t.Revision > 0 && s.OldestRevision <= t.Revision; {
 		case s.OfEarlierEtcd && isReached && (holds || precedes(s, t)):
 			return s, true

@@ -23,7 +23,7 @@ func (v View) Spans(base string) (spans []Span) {
 		if s.Name == base || base == "" && s.IsTaken() && !s.OfEarlierEtcd {
 			// The oldest revision is 0 if it is unknown, and the controller then finds out. An empty cluster is at revision 1.
 			held := v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}
-			isOpen := base != "" && s.IsTaken() && v.Continuous != nil &&
+			isOpen := base != "" && MayBeBase(s) && v.Continuous != nil &&
 				!slices.ContainsFunc(v.Continuous.Ranges, func(r v1alpha1.RestorableRange) bool { return !r.From.After(s.Time.Time) })
 			spans = append(spans, Span{RestorableRange: held, isOpen: isOpen || s.OfEarlierEtcd || v.isClockSetBack()})
 		}

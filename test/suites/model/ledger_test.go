@@ -40,6 +40,7 @@ type snapshot struct {
 	Revision      int64
 	UndoOf        string
 	InParts       bool
+	FirstPart     bool
 	Additional    bool
 	OfEarlierEtcd bool
 

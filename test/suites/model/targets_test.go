@@ -94,7 +94,7 @@ func (h *history) withBaseIfEarlier(t *target) *target {
 // withBase names the newest snapshot before a time or a revision. It returns nil if their order is not certain.
 func (h *history) withBase(t *target) *target {
 	first, last := t.moments[0], t.moments[len(t.moments)-1]
-	listed := h.list().Snapshots
+	listed := h.listBases()
 	i := slices.IndexFunc(listed, func(s snapshot) bool {
 		return s.epoch == last.epoch && s.Revision <= last.revision && !s.Time.After(last.to)
 	})
@@ -103,6 +103,22 @@ func (h *history) withBase(t *target) *target {
 	}
 	t.snapshot = listed[i].Name
 	return t
+}
+
+// listBases returns the snapshots and the first parts that begin a range, newest first. A merge may delete other first parts at any time.
+func (h *history) listBases() []snapshot {
+	listed := h.list()
+	bases := listed.Snapshots
+	for _, s := range listed.OtherSnapshots {
+		s.Revision = max(s.Revision, 1)
+		s.epoch = h.timeline.find(s.Revision, s.Time)
+		beginsAtIt := func(r span) bool { return r.epoch == s.epoch && r.FromRevision == s.Revision && !r.From.Before(s.Time) }
+		if s.FirstPart && slices.ContainsFunc(h.ledger.spans, beginsAtIt) {
+			bases = append(bases, s)
+		}
+	}
+	slices.SortFunc(bases, func(a, b snapshot) int { return b.Time.Compare(a.Time) })
+	return bases
 }
 
 func (h *history) mayBeDisplacedSoon(s snapshot) bool {

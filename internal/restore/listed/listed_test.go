@@ -1,0 +1,58 @@
+package listed
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+func at(minute int) metav1.Time { return metav1.Date(2030, 1, 2, 0, minute, 0, 0, time.UTC) }
+
+func TestEarlierBaseIsTheLastSnapshotBeforeATime(t *testing.T) {
+	view := View{&v1alpha1.TalosEtcdBackupStatus{
+		Snapshots: []v1alpha1.Snapshot{
+			{Name: "current", Time: at(50)},
+			{Name: "safety", Time: at(30), OfEarlierEtcd: true, UndoOf: "rewind"},
+			{Name: "scheduled", Time: at(10), OfEarlierEtcd: true},
+		},
+		OtherSnapshots: []v1alpha1.Snapshot{
+			{Name: "import", Time: at(22), Imported: true},
+			{Name: "first part", Time: at(20), OfEarlierEtcd: true, FirstPart: true},
+		},
+	}}
+	for minute, want := range map[int]string{5: "", 15: "scheduled", 25: "first part", 35: "safety", 55: ""} {
+		if got, _ := view.EarlierBase(&v1alpha1.RestoreTarget{Time: new(at(minute))}); got.Name != want {
+			t.Errorf("minute %d: got %q, want %q", minute, got.Name, want)
+		}
+	}
+}
+
+func TestFirstPartMayLeadToRangesThatAreNoLongerListed(t *testing.T) {
+	view := View{&v1alpha1.TalosEtcdBackupStatus{
+		OtherSnapshots: []v1alpha1.Snapshot{{Name: "import", Time: at(22), Imported: true}, {Name: "first part", Time: at(20), FirstPart: true}},
+		Continuous:     &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: at(40), To: at(50)}}},
+	}}
+	target := &v1alpha1.RestoreTarget{Time: new(at(25))}
+	for base, want := range map[string]bool{"first part": true, "import": false} {
+		if got := slices.ContainsFunc(view.Spans(base), func(s Span) bool { return s.Has(target) }); got != want {
+			t.Errorf("%s: got %t, want %t", base, got, want)
+		}
+	}
+}
+
+// A plan asks for consent to disable authentication if the base has none.
+func TestBaseMayBeAFirstPart(t *testing.T) {
+	view := View{&v1alpha1.TalosEtcdBackupStatus{
+		Snapshots:      []v1alpha1.Snapshot{{Name: "safety", Time: at(30), UndoOf: "rewind"}, {Name: "scheduled", Time: at(10)}},
+		OtherSnapshots: []v1alpha1.Snapshot{{Name: "import", Time: at(22), Imported: true}, {Name: "first part", Time: at(20), FirstPart: true}},
+	}}
+	for minute, want := range map[int]string{15: "scheduled", 25: "first part", 35: "safety"} {
+		if got := view.Base(&v1alpha1.RestoreTarget{Time: new(at(minute))}); got.Name != want {
+			t.Errorf("minute %d: got %q, want %q", minute, got.Name, want)
+		}
+	}
+}
