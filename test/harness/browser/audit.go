@@ -30,6 +30,20 @@ func (b *Tab) emulate(d display) {
 	must(b.t, proto.EmulationSetEmulatedMedia{Features: []*proto.EmulationMediaFeature{{Name: "prefers-color-scheme", Value: d.scheme}}}.Call(b.page))
 }
 
+// overflows reports whether anything sticks out sideways. The length of a time depends on today's date,
+// so the script measures the page with the longest form of each time, and then restores the text.
+const overflows = `(() => {
+	const texts = [...document.querySelectorAll("time, time small")].map(e => [e.firstChild, e.firstChild.data]);
+	for (const [node, text] of texts) {
+		node.data = text.replace(/^(\d+ \w+ )?\d\d:\d\d$/, "28 May 2030 20:00").replace(/.* ago/, "40 h 40 min ago");
+	}
+	const found = [...document.querySelectorAll("html, dialog, time")].some(e => e.scrollWidth > e.clientWidth);
+	for (const [node, text] of texts) {
+		node.data = text;
+	}
+	return found;
+})()`
+
 // Audit holds the page to the accessibility rules of axe-core, dark on a phone and light on a desk.
 // Nothing may stick out sideways. name is that of its screenshots.
 func (b *Tab) Audit(name string) {
@@ -42,7 +56,7 @@ func (b *Tab) Audit(name string) {
 		if found := b.Eval(`axe.run({preload: false, resultTypes: ["violations"]}).then(r => r.violations.map(v => v.id + ": " + v.nodes[0].html + "\n" + v.nodes[0].failureSummary).join("\n"))`); found != "" {
 			b.t.Errorf("%s%s: %s", name, d.suffix, found)
 		}
-		if b.Eval(`[...document.querySelectorAll("html, dialog")].some(e => e.scrollWidth > e.clientWidth)`) != "false" {
+		if b.Eval(overflows) != "false" {
 			b.t.Errorf("%s is wider than %d px", name, d.width)
 		}
 		if folder := os.Getenv("QUORATE_SCREENSHOTS"); folder != "" {
