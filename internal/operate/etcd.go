@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/plan"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // EtcdRequest describes the restore of an Etcd, or the recovery of its quorum.
@@ -102,7 +103,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		p.addAuthentication(e, b, listed.Of(b).Base(p.Order.Restore.Target))
 		from.text = "the built snapshot. " + identityNote(b)
 		for _, s := range b.Status.AllSnapshots() { // The target is built from one of them.
-			if r.Snapshot == s.Name || r.Snapshot == "" && listed.MayBeBase(s) {
+			if r.Snapshot == s.Name || r.Snapshot == "" && stored.KindOf(s).IsTaken() {
 				from.size = max(from.size, s.Size)
 			}
 		}
@@ -278,7 +279,7 @@ func (p *EtcdPlan) warnOfMismatch(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup) {
 	at, target := e.Status.Repair.LastMismatch, cmp.Or(p.Order.Restore.Target, &v1alpha1.RestoreTarget{})
 	named := string(cmp.Or(p.Order.Restore.Snapshot, target.BaseSnapshot))
 	isSoundBase := func(s v1alpha1.Snapshot) bool {
-		isLater := listed.MayBeBase(s) && s.Time.After(at.Time) && !s.DataDisputed
+		isLater := stored.KindOf(s).IsTaken() && s.Time.After(at.Time) && !s.DataDisputed
 		if named != "" {
 			return s.Name == named && (isLater || s.Imported)
 		}

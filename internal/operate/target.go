@@ -63,7 +63,8 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 		return nil, nil
 	}
 	view, isUnnamedLatest := listed.Of(chosen), target.Latest && target.BaseSnapshot == ""
-	if why := successorBlocker(chosen, view.Base(target), max(best.ToRevision, view.Base(target).Revision)); isUnnamedLatest && why != "" {
+	base := view.Base(target)
+	if why := successorBlocker(chosen, base, max(best.ToRevision, base.Revision)); isUnnamedLatest && why != "" {
 		p.Blocked = why
 		return nil, nil
 	}

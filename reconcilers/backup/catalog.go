@@ -157,7 +157,7 @@ func (c Catalog) snapshots() []v1alpha1.Snapshot { return c.listOf(c.listed(), f
 // otherSnapshots is status.otherSnapshots.
 func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return c.listOf(c.others(), true) }
 
-// others are the snapshots that are restored only by name, newest first. A first part is among them for as long as
+// others are the snapshots that count as no backup, newest first. A first part is among them for as long as
 // it is kept: it is all that is left if the second part is lost, and can be the only base of recorded changes.
 func (c Catalog) others() []Entry {
 	out := slices.Clone(c.NotTaken)

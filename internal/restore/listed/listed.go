@@ -85,12 +85,9 @@ func precedes(s v1alpha1.Snapshot, t *v1alpha1.RestoreTarget) bool {
 	return t.Latest || t.Time != nil && !t.Time.Before(&s.Time) || t.Revision > 0 && s.Revision <= t.Revision
 }
 
-// MayBeBase reports whether recorded changes may follow a snapshot. After a gap, they may follow only a first part.
-func MayBeBase(s v1alpha1.Snapshot) bool { return s.IsTaken() || s.FirstPart }
-
-// bases returns the snapshots that recorded changes may follow, newest first.
+// bases returns the snapshots that recorded changes may follow, newest first. After a gap, they may follow only a first part.
 func (v View) bases() []v1alpha1.Snapshot {
-	bases := slices.DeleteFunc(v.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return !MayBeBase(s) })
+	bases := slices.DeleteFunc(v.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return !stored.KindOf(s).IsTaken() })
 	slices.SortStableFunc(bases, func(a, b v1alpha1.Snapshot) int { return b.Time.Compare(a.Time.Time) })
 	return bases
 }

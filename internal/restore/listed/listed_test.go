@@ -56,3 +56,18 @@ func TestBaseMayBeAFirstPart(t *testing.T) {
 		}
 	}
 }
+
+// The controller finds these revisions in the store, so a plan must not refuse them.
+func TestHistoryOfAFirstPartNeedsNoNamedBase(t *testing.T) {
+	view := View{&v1alpha1.TalosEtcdBackupStatus{OtherSnapshots: []v1alpha1.Snapshot{
+		{Name: "import", OldestRevision: 50, Revision: 60, Imported: true},
+		{Name: "first part", OldestRevision: 30, Revision: 40, FirstPart: true},
+		{Name: "earlier first part", OldestRevision: 10, Revision: 20, FirstPart: true, OfEarlierEtcd: true},
+	}}}
+	for revision, want := range map[int64]bool{15: false, 35: true, 55: false} {
+		target := &v1alpha1.RestoreTarget{Revision: revision}
+		if got := slices.ContainsFunc(view.Spans(""), func(s Span) bool { return s.Has(target) }); got != want {
+			t.Errorf("revision %d: got %t, want %t", revision, got, want)
+		}
+	}
+}

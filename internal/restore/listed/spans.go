@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // Span is what a recorded range, or the history inside a snapshot, can restore.
@@ -20,10 +21,11 @@ type Span struct {
 // Spans returns those of the current cluster, or those that a named base may lead to. There are none if it is not listed.
 func (v View) Spans(base string) (spans []Span) {
 	for _, s := range v.AllSnapshots() {
-		if s.Name == base || base == "" && s.IsTaken() && !s.OfEarlierEtcd {
+		isTaken := stored.KindOf(s).IsTaken()
+		if s.Name == base || base == "" && isTaken && !s.OfEarlierEtcd {
 			// The oldest revision is 0 if it is unknown, and the controller then finds out. An empty cluster is at revision 1.
 			held := v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}
-			isOpen := base != "" && MayBeBase(s) && v.Continuous != nil &&
+			isOpen := base != "" && isTaken && v.Continuous != nil &&
 				!slices.ContainsFunc(v.Continuous.Ranges, func(r v1alpha1.RestorableRange) bool { return !r.From.After(s.Time.Time) })
 			spans = append(spans, Span{RestorableRange: held, isOpen: isOpen || s.OfEarlierEtcd || v.isClockSetBack()})
 		}

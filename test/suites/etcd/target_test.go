@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -69,7 +70,8 @@ func TestRestoreToARevision(t *testing.T) {
 	p.wantContents(before, last)
 	p.quorate("operation list", 0, fmt.Sprintf("Target: revision %d.", revision))
 	p.until("the backup to list the built snapshot", func(*v1alpha1.Etcd) error {
-		if all := v.get().Status.OtherSnapshots; len(all) == 0 || all[0].DerivedFrom != base {
+		all := v.get().Status.OtherSnapshots
+		if !slices.ContainsFunc(all, func(s v1alpha1.Snapshot) bool { return s.DerivedFrom == base }) {
 			return fmt.Errorf("it lists %+v", all)
 		}
 		return nil
