@@ -4,7 +4,7 @@
 // recovery of a quorum. Quorate runs from its default manifests on five real nodes. The scripts for restores
 // and scale-outs use a StatefulSet on the same nodes, and the one for backups uses etcd processes on loopback.
 //
-// BENCH_MIB sets the size of the database, and BENCH_ROUNDS how often restores and scale-outs are measured.
+// BENCH_MIB sets the size of the database, and BENCH_ROUNDS how often backups, restores and scale-outs are measured.
 // BENCH_STEPS is a regular expression that selects steps by "STEP, small keys" or "STEP, large keys", or
 // by the name alone if a step has one kind of keys. If it contains "loopback", the selected restores and
 // scale-outs also run once on loopback. It prints the finished rows as JSON, also after a failure.

@@ -147,11 +147,12 @@ func (m *managed) end(ctx context.Context) error {
 }
 
 func (m *managed) backUp(ctx context.Context) error {
-	if err := m.nodes.Run(ctx, "", "annotate", "etcdbackup/"+m.Name, v1alpha1.AnnotationBackupRequested+"=now"); err != nil {
+	request := time.Now().Format(time.RFC3339Nano)
+	if err := m.nodes.Run(ctx, "", "annotate", "--overwrite", "etcdbackup/"+m.Name, v1alpha1.AnnotationBackupRequested+"="+request); err != nil {
 		return err
 	}
 	return follow(ctx, m.nodes.Client, &v1alpha1.EtcdBackup{ObjectMeta: m.meta()}, func(b *v1alpha1.EtcdBackup) string {
-		if b.Status.ObservedBackupRequest == "now" {
+		if b.Status.ObservedBackupRequest == request {
 			return ""
 		}
 		return operate.BackupProgress(b)

@@ -246,14 +246,26 @@ func (c *comparison) onLoopback(ctx context.Context) (err error) {
 }
 
 func (c *comparison) compareBackup(ctx context.Context, l *loopback) error {
-	theirs, err := timed(ctx, "backup by script", l.backUp)
-	if err != nil {
-		return err
+	result := row{Name: c.name(stepBackup), Unit: "s", Against: "script", Goal: 1}
+	for round := range c.rounds {
+		say("%s: round %d of %d", result.Name, round+1, c.rounds)
+		theirs, err := timed(ctx, "backup by script", l.backUp)
+		if err != nil {
+			return err
+		}
+		// Otherwise, the script's next round would also pay for freeing this object.
+		if err := c.ours.store.Delete(ctx, "saved.age"); err != nil {
+			return err
+		}
+		peak := c.watchMemory(ctx)
+		ours, err := timed(ctx, "backup by Quorate", c.ours.backUp)
+		c.backupMiB = max(c.backupMiB, peak())
+		if err != nil {
+			return err
+		}
+		result.Values, result.Baselines = append(result.Values, ours), append(result.Baselines, theirs)
 	}
-	peak := c.watchMemory(ctx)
-	c.backupSeconds, err = timed(ctx, "backup by Quorate", c.ours.backUp)
-	if c.backupMiB = peak(); err == nil {
-		c.addOnce(c.name(stepBackup), "s", "script", c.backupSeconds, theirs, 1)
-	}
-	return err
+	c.backupSeconds = median(result.Values)
+	c.add(result)
+	return nil
 }
