@@ -206,7 +206,7 @@ type TalosEtcdBackupStatus struct {
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
 	// otherSnapshots lists the imported and derived snapshots and the first parts
 	// of safety snapshots, newest first, at most 500. They count as no backup and
-	// are restored only by name.
+	// are never the default snapshot.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500

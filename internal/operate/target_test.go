@@ -96,6 +96,33 @@ func TestPlanOfTheLatestStateAfterARestore(t *testing.T) {
 	}
 }
 
+func TestPlanOfALatestStateThatIsAFirstPart(t *testing.T) {
+	safety, part := listedAt(10, 100), listedAt(12, 200+snapshot.RevisionBump)
+	safety.UndoOf, part.FirstPart = "rewind", true
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
+	b.Spec.EtcdRef.Name = "main"
+	b.Status.Snapshots, b.Status.OtherSnapshots = []v1alpha1.Snapshot{safety}, []v1alpha1.Snapshot{part}
+	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build()
+	for name, c := range map[string]struct {
+		replacedAt int64
+		isBlocked  bool
+	}{
+		"the part's restore has paused":          {safety.Revision, false},
+		"that restore was repeated without undo": {part.Revision, true},
+	} {
+		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+		e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas = new(int32(1)), "c1", 1
+		e.Status.Lineage = &v1alpha1.Lineage{Revision: c.replacedAt + snapshot.RevisionBump}
+		p, err := PlanEtcd(t.Context(), kube, e, EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if (p.Order.Restore == nil) != c.isBlocked || strings.Contains(p.Blocked, "--snapshot "+part.Name) != c.isBlocked {
+			t.Errorf("%s: the blocker is %q", name, p.Blocked)
+		}
+	}
+}
+
 func listedAt(hour int, revision int64) v1alpha1.Snapshot {
 	at := time.Date(2030, 1, 2, hour, 0, 0, 0, time.UTC)
 	return v1alpha1.Snapshot{Name: snapshot.SnapshotName(at), Time: metav1.NewTime(at), OldestRevision: 1, Revision: revision}

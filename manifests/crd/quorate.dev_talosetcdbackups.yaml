@@ -495,7 +495,7 @@ spec:
                 description: |-
                   otherSnapshots lists the imported and derived snapshots and the first parts
                   of safety snapshots, newest first, at most 500. They count as no backup and
-                  are restored only by name.
+                  are never the default snapshot.
                 items:
                   description: Snapshot describes a snapshot in the object store.
                   properties:

@@ -43,15 +43,17 @@ func (v View) NewestRange() (v1alpha1.RestorableRange, bool) {
 	return v.Continuous.Ranges[0], true
 }
 
-// EndsAtSafetySnapshot returns the newest snapshot, and whether that is a safety snapshot which no recorded change follows.
+// EndsAtSafetySnapshot returns the newest snapshot, and whether that is a safety snapshot, or the first part
+// of one, which no recorded change follows.
 func (v View) EndsAtSafetySnapshot() (v1alpha1.Snapshot, bool) {
-	if len(v.Snapshots) == 0 {
+	bases := v.bases()
+	if len(bases) == 0 {
 		return v1alpha1.Snapshot{}, false
 	}
-	s := v.Snapshots[0]
+	s := bases[0]
 	recorded, _ := v.NewestRange()
 	// The controller may prefer an earlier state to a disputed snapshot, or to one without a quorum.
-	return s, s.UndoOf != "" && !s.DataDisputed && !s.WithoutQuorum && recorded.ToRevision <= max(s.Revision, 1)
+	return s, (s.UndoOf != "" || s.FirstPart) && !s.DataDisputed && !s.WithoutQuorum && recorded.ToRevision <= max(s.Revision, 1)
 }
 
 // WasAuthenticating reports whether the current cluster required authentication at its newest snapshot.

@@ -246,3 +246,16 @@ func TestRecordOfANewerVersion(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestLatestRefusesAFirstPartWhoseDataWasReplaced(t *testing.T) {
+	p := Point{Base: snapshot.Meta{Name: "part", Revision: 100}, Revision: 100}
+	p.Base.MarkFirstPart("rewind")
+	for current, isRefused := range map[int64]bool{0: false, 1: false, 100 + snapshot.RevisionBump: true} {
+		if err := p.CheckUndo(v1alpha1.RestoreTarget{Latest: true}, current); errors.Is(err, ErrTarget) != isRefused {
+			t.Errorf("with the cluster at revision %d: got %v", current, err)
+		}
+		if err := p.CheckUndo(v1alpha1.RestoreTarget{Latest: true, BaseSnapshot: "part"}, current); err != nil {
+			t.Errorf("with the cluster at revision %d, the named part is refused: %v", current, err)
+		}
+	}
+}

@@ -336,7 +336,12 @@ func (f search) latest() (Point, error) {
 // CheckUndo returns an ErrTarget if latest has selected a safety snapshot whose restore may have happened. The store
 // cannot show that, so current is a revision that the cluster has had since its last restore, or 0 if none is known.
 func (p Point) CheckUndo(t v1alpha1.RestoreTarget, current int64) error {
-	if t.Latest && t.BaseSnapshot == "" && p.Base.UndoOf != "" && p.isAtBase() && (current == 0 || snapshot.IsRestoredSince(p.Revision, current)) {
+	if !t.Latest || t.BaseSnapshot != "" || !p.isAtBase() {
+		return nil
+	}
+	isReplaced := snapshot.IsRestoredSince(p.Revision, current)
+	// An Etcd's first part has no UndoOf. Its restore stopped before the second part, but may have been repeated without undo.
+	if p.Base.UndoOf != "" && (current == 0 || isReplaced) || p.Base.Kind() == snapshot.KindFirstPart && isReplaced {
 		return fmt.Errorf("%w: %s", ErrTarget, SafetyRefusal(p.Base.Name, p.Base.UndoOf))
 	}
 	return nil
@@ -344,7 +349,11 @@ func (p Point) CheckUndo(t v1alpha1.RestoreTarget, current int64) error {
 
 // SafetyRefusal explains why a safety snapshot is not used as the latest state, and how to proceed. It is no whole sentence.
 func SafetyRefusal(name, undoOf string) string {
-	return fmt.Sprintf("the latest state is safety snapshot %[1]s, which has the data from before restore %[2]s and may undo it. "+
+	restore := "a restore"
+	if undoOf != "" {
+		restore = "restore " + undoOf
+	}
+	return fmt.Sprintf("the latest state is safety snapshot %[1]s, which has the data from before %[2]s and may undo it. "+
 		"To use that data, name the snapshot instead: replace --to-latest with --snapshot %[1]s, or in a manifest, target with snapshot: %[1]s. "+
-		"Otherwise, name another snapshot from quorate backup list", name, undoOf)
+		"Otherwise, name another snapshot from quorate backup list", name, restore)
 }
