@@ -103,5 +103,5 @@ func compare(name, unit, against, better string, ours, theirs []float64) Row {
 // percentile is by the nearest rank.
 func percentile(values []float64, p int) float64 {
 	sorted := slices.Sorted(slices.Values(values))
-	return sorted[(len(sorted)-1)*p/100]
+	return sorted[(len(sorted)*p+99)/100-1]
 }
