@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -249,12 +250,13 @@ func backupOf(snapshots []snapshot.Meta) v1alpha1.Backup {
 // findEarlierHistories sets status.earlierEtcds of a backup that connectToStore has made up.
 func (w *workspace) findEarlierHistories(ctx context.Context) error {
 	archive, status := w.archive(), w.backup.BackupStatus()
-	if !slices.ContainsFunc(status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.OfEarlierEtcd }) {
+	bases := listed.Of(w.backup).Bases()
+	if !slices.ContainsFunc(bases, func(s v1alpha1.Snapshot) bool { return s.OfEarlierEtcd }) {
 		return nil
 	}
 	ctx, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
 	defer cancel()
-	newest, err := archive.Named(ctx, status.Snapshots[0].Name)
+	newest, err := archive.Named(ctx, bases[0].Name)
 	if err != nil {
 		return err
 	}

@@ -149,6 +149,18 @@ func TestSaveAfterTheClusterWasReplaced(t *testing.T) {
 	w.says(0, save+" --revision 12", "several clusters of this name had revision 12", threeOClock, "at revision 1000000014.")
 }
 
+func TestSuccessorWithOnlyAFirstPartIsTheNewestCluster(t *testing.T) {
+	w := newStoreWorld(t)
+	at, _ := snapshot.ParseName(threeOClock)
+	part := snapshot.Meta{Name: threeOClock, Time: at, Namespace: "factory", Cluster: "external:main", EtcdUID: "successor", EtcdClusterID: "c2", Revision: sample.Revision, OldestRevision: 1}
+	part.MarkFirstPart("rewind")
+	sample.Put(t, w.store, w.key, part)
+	recorded.After(t, w.store, w.key, part, "/successor")
+
+	w.says(0, "list"+fromStore, " --snapshot "+twoOClock+" --revision 14")
+	w.says(0, "keys --revision 12"+fromStore, "Using the newest", "/successor")
+}
+
 func TestRestoreCommands(t *testing.T) {
 	found := snapshot.Inspection{Revision: 7, Members: []snapshot.Member{
 		{PeerURLs: []string{"http://unstarted:1"}}, {Name: "learner", Learner: true, PeerURLs: []string{"http://l:1"}},

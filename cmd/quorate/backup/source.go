@@ -379,7 +379,7 @@ func (w *workspace) choose(ctx context.Context, name string, target *v1alpha1.Re
 func (w *workspace) resolve(ctx context.Context, target v1alpha1.RestoreTarget) (changes.Point, error) {
 	archive := w.archive()
 	p, refusal := archive.Resolve(ctx, target)
-	snapshots := w.backup.BackupStatus().Snapshots
+	snapshots := listed.Of(w.backup).Bases()
 	if !errors.Is(refusal, changes.ErrTarget) || len(snapshots) == 0 {
 		return p, refusal
 	}

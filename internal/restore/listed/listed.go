@@ -46,7 +46,7 @@ func (v View) NewestRange() (v1alpha1.RestorableRange, bool) {
 // EndsAtSafetySnapshot returns the newest snapshot, and whether that is a safety snapshot, or the first part
 // of one, which no recorded change follows.
 func (v View) EndsAtSafetySnapshot() (v1alpha1.Snapshot, bool) {
-	bases := v.bases()
+	bases := v.Bases()
 	if len(bases) == 0 {
 		return v1alpha1.Snapshot{}, false
 	}
@@ -58,7 +58,8 @@ func (v View) EndsAtSafetySnapshot() (v1alpha1.Snapshot, bool) {
 
 // WasAuthenticating reports whether the current cluster required authentication at its newest snapshot.
 func (v View) WasAuthenticating() bool {
-	return len(v.Snapshots) > 0 && v.Snapshots[0].AuthenticationEnabled && !v.Snapshots[0].OfEarlierEtcd
+	bases := v.Bases()
+	return len(bases) > 0 && bases[0].AuthenticationEnabled && !bases[0].OfEarlierEtcd
 }
 
 // Base returns the snapshot that a target is most likely built from, or zero.
@@ -67,7 +68,7 @@ func (v View) Base(t *v1alpha1.RestoreTarget) (base v1alpha1.Snapshot) {
 		base, _ = v.Snapshot(string(t.BaseSnapshot))
 		return base
 	}
-	for _, s := range v.bases() {
+	for _, s := range v.Bases() {
 		if s.OfEarlierEtcd || s.DataDisputed {
 			continue
 		}
@@ -87,8 +88,9 @@ func precedes(s v1alpha1.Snapshot, t *v1alpha1.RestoreTarget) bool {
 	return t.Latest || t.Time != nil && !t.Time.Before(&s.Time) || t.Revision > 0 && s.Revision <= t.Revision
 }
 
-// bases returns the snapshots that recorded changes may follow, newest first. After a gap, they may follow only a first part.
-func (v View) bases() []v1alpha1.Snapshot {
+// Bases returns the snapshots that were taken from the cluster, newest first. Unlike status.snapshots, they include first
+// parts: after a gap or a paused restore, a first part may be all that shows the cluster's state.
+func (v View) Bases() []v1alpha1.Snapshot {
 	bases := slices.DeleteFunc(v.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return !stored.KindOf(s).IsTaken() })
 	slices.SortStableFunc(bases, func(a, b v1alpha1.Snapshot) int { return b.Time.Compare(a.Time.Time) })
 	return bases
@@ -97,7 +99,7 @@ func (v View) bases() []v1alpha1.Snapshot {
 // EarlierBase returns a snapshot of an earlier Etcd that may lead to a target.
 func (v View) EarlierBase(t *v1alpha1.RestoreTarget) (v1alpha1.Snapshot, bool) {
 	isReached := t.Revision == 0 || slices.ContainsFunc(v.EarlierEtcds, func(e v1alpha1.EarlierEtcd) bool { return t.Revision <= e.Revision })
-	for _, s := range v.bases() {
+	for _, s := range v.Bases() {
 		switch holds := t.Revision > 0 && s.OldestRevision <= t.Revision; {
 		case s.OfEarlierEtcd && isReached && (holds || precedes(s, t)):
 			return s, true
@@ -127,7 +129,7 @@ func (v View) CheckSuccessor(s v1alpha1.Snapshot, revision int64) error {
 		return nil
 	}
 	// Talos and older CRDs list no earlier Etcds.
-	for _, earlier := range v.Snapshots {
+	for _, earlier := range v.Bases() {
 		if earlier.Name < s.Name && changes.WritesUpTo(earlier.Revision) > max(revision, 1) && !earlier.DataDisputed {
 			return refuse(earlier.Name, earlier.Revision)
 		}

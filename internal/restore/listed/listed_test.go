@@ -71,3 +71,34 @@ func TestHistoryOfAFirstPartNeedsNoNamedBase(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstPartShowsThatAuthenticationWasEnabled(t *testing.T) {
+	for minute, want := range map[int]bool{5: false, 20: true} {
+		view := View{&v1alpha1.TalosEtcdBackupStatus{
+			Snapshots: []v1alpha1.Snapshot{{Time: at(10)}},
+			OtherSnapshots: []v1alpha1.Snapshot{
+				{Time: at(30), Imported: true, AuthenticationEnabled: !want},
+				{Time: at(minute), FirstPart: true, AuthenticationEnabled: true},
+			},
+		}}
+		if got := view.WasAuthenticating(); got != want {
+			t.Errorf("with a first part of minute %d: got %t, want %t", minute, got, want)
+		}
+	}
+}
+
+func TestFirstPartShowsThatTheClusterStartedEmpty(t *testing.T) {
+	for revision, isRefused := range map[int64]bool{3000: true, 50000: false} {
+		newest := v1alpha1.Snapshot{Name: "40", Time: at(40), Revision: revision}
+		view := View{&v1alpha1.TalosEtcdBackupStatus{
+			Snapshots: []v1alpha1.Snapshot{newest, {Name: "10", Time: at(10), Revision: 2000}},
+			OtherSnapshots: []v1alpha1.Snapshot{
+				{Name: "30", Time: at(30), Revision: 90000, Imported: true},
+				{Name: "20", Time: at(20), Revision: 50000, FirstPart: true},
+			},
+		}}
+		if err := view.CheckSuccessor(newest, revision); (err != nil) != isRefused {
+			t.Errorf("revision %d: got %v", revision, err)
+		}
+	}
+}
