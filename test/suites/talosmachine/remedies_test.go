@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/parallel"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
 	"github.com/quorate/quorate/test/harness/faketalos"
 )
@@ -111,7 +112,7 @@ func (f *fleet) untilClusterSays(reason, text string) (message string) {
 	return message
 }
 
-// readyAgain waits for three voters first, because the conditions may be from before a wipe.
+// readyAgain first waits until each status names its node's current voter, because a status from before a wipe is Ready too.
 func (f *fleet) readyAgain() {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), limit)
@@ -119,6 +120,13 @@ func (f *fleet) readyAgain() {
 	for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
 		must(f.t, f.talos.Node(name).Voting(ctx))
 		f.look(name)
+		f.untilMachine(name, "to record its current member", func(m *v1alpha1.TalosMachine) error {
+			id, err := f.talos.Node(name).MemberID(ctx)
+			if err == nil && m.Status.EtcdMember.ID != etcd.FormatID(id) {
+				return errNotYet
+			}
+			return err
+		})
 	}
 	f.ready()
 }
