@@ -137,7 +137,8 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 	was := c.Condition(v1alpha1.ConditionRecording)
 	// A safety snapshot needs no change from before its first part, and etcd is slow while it sends old ones.
 	continues := c.backup.BackupSpec().Continuous != nil || c.backup.BackupStatus().Safety.Base != ""
-	if tail, ok := x.Newest(w.source); ok && continues && (was == nil || was.Reason != v1alpha1.ReasonRecordingHeld) {
+	tail, hasTail := x.Newest(w.source)
+	if hasTail && continues && (was == nil || was.Reason != v1alpha1.ReasonRecordingHeld) {
 		config.Tail = &tail.Segment
 	}
 	r.running.Lock()
@@ -155,6 +156,10 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 		r.recorder, r.isClosed, r.isFinal = started, false, false
 		r.startingUntil = c.Clock.Now().Add(timeToStart(was, config.Interval))
 	})
+	// The manager that found the gap may have stopped before its event and its metric reached anybody.
+	if tail.FollowsGap && tail.Base == nil && c.backup.BackupSpec().Continuous != nil {
+		c.reportGaps(c.backup, 1, "The recording has a gap from before its restart. Quorate records from a new snapshot.")
+	}
 	return trouble{}
 }
 

@@ -49,3 +49,46 @@ func TestRestoreWithTheSameClusterIDIsNoGap(t *testing.T) {
 		}
 	})
 }
+
+// A manager can stop after it has stored the first changes behind a gap, and before its event has reached the API server.
+func TestNextManagerReportsAGapThatIsStillOpen(t *testing.T) {
+	for name, c := range map[string]struct {
+		skipped                 int64
+		hasSnapshot, isReported bool
+	}{
+		"an open gap":                  {skipped: 5, isReported: true},
+		"a snapshot has ended the gap": {skipped: 5, hasSnapshot: true},
+		"the revision was set back":    {skipped: -50, isReported: true},
+		"a restore":                    {skipped: snapshot.RevisionBump},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whileRecording(t, func(w *watchedWorld) {
+				t := w.t
+				cluster := w.cluster()
+				cluster.Status.ClusterID = "e7"
+				must(t, w.api.Update(t.Context(), cluster))
+				w.write(5 * time.Minute)
+				w.reconcile()
+
+				running := w.recordingOf().current()
+				must(t, running.Drain(t.Context()))
+				w.head.Add(c.skipped)
+				running.Break(nil) // Without a cause, this manager reports nothing.
+				running.Hold(false)
+				w.write(5 * time.Minute)
+				if c.hasSnapshot {
+					w.reconcile()
+				}
+				w.r.recordings.end(talosKind, nightly)
+				if w.warned(v1alpha1.EventRecordingGap) {
+					t.Fatal("the first manager has reported the gap")
+				}
+
+				w.reconcile()
+				if got := w.warned(v1alpha1.EventRecordingGap); got != c.isReported {
+					t.Errorf("a gap is reported: %t, want %t", got, c.isReported)
+				}
+			})
+		})
+	}
+}

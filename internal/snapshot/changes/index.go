@@ -270,6 +270,8 @@ type Tail struct {
 	// Segments and Bytes measure what a restore would replay on Base.
 	Segments int
 	Bytes    int64
+	// FollowsGap is set if changes between the source's previous chain and this one were never recorded.
+	FollowsGap bool
 }
 
 // Newest returns the end of a source's recording, or false if it has no segment.
@@ -279,7 +281,7 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 		if n.source != id {
 			continue
 		}
-		t := Tail{Segment: *n.Segment}
+		t := Tail{Segment: *n.Segment, FollowsGap: x.followsGap(n.root)}
 		if base := n.newestBase(n.Last, func(*candidate) bool { return true }); base != nil {
 			t.Base = base.Meta
 			t.Segments, t.Bytes = n.measureFrom(base, n.Last)
@@ -287,6 +289,18 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 		return t, true
 	}
 	return Tail{}, false
+}
+
+func (x *Index) followsGap(root *node) bool {
+	if root.previous != noPrevious { // The segments before it were recorded, and have been deleted.
+		return false
+	}
+	for _, n := range slices.Backward(x.nodes[:root.position]) {
+		if n.source == root.source {
+			return n.Last != root.After && !isAcrossRestore(n.Last, root.After)
+		}
+	}
+	return false
 }
 
 // newestBase returns the newest accepted snapshot that leads to a revision of this segment, or nil.
