@@ -134,13 +134,14 @@ groups:
       runbook: Check the backup's Recording condition. Its message gives the cause and how to resolve it.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#backups-fail
+  # A new manager pod counts a gap before its first scrape, and increase() misses a series that starts above zero.
   - alert: QuorateRecordingGap
-    expr: sum by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (increase(quorate_etcdbackup_recording_gaps_total[1h]) or increase(quorate_talosetcdbackup_recording_gaps_total[1h]) or increase(quorate_externaletcdbackup_recording_gaps_total[1h])) > 0
+    expr: sum by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) ((last_over_time({__name__=~"quorate_.*backup_recording_gaps_total"}[1h]) > 0 unless last_over_time({__name__=~"quorate_.*backup_recording_gaps_total"}[1h]) == last_over_time({__name__=~"quorate_.*backup_recording_gaps_total"}[1d] offset 1h)) or increase(quorate_etcdbackup_recording_gaps_total[1h]) or increase(quorate_talosetcdbackup_recording_gaps_total[1h]) or increase(quorate_externaletcdbackup_recording_gaps_total[1h])) > 0
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: Continuous backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} has a new gap, to which no restore can return.
-      runbook: Run quorate backup list to see what can be restored. The backup's RecordingGap and ChangesDamaged events give the cause. Quorate takes a new snapshot by itself.
+      summary: Continuous backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} has a gap, to which no restore can return.
+      runbook: Run quorate backup list to see what can be restored. The backup's RecordingGap and ChangesDamaged events give the cause, if known. Quorate takes a new snapshot by itself. A restarted manager may report a gap again.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/continuous-backup.md#gaps
   - alert: QuorateMergeFailed
@@ -189,7 +190,7 @@ groups:
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/backup-stores.md#encryption-and-signatures
   - alert: QuorateSnapshotsVanished
-    expr: sum by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (increase(quorate_etcdbackup_vanished_snapshots_total[1h]) or increase(quorate_talosetcdbackup_vanished_snapshots_total[1h]) or increase(quorate_externaletcdbackup_vanished_snapshots_total[1h])) > 0
+    expr: sum by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) ((last_over_time({__name__=~"quorate_.*backup_vanished_snapshots_total"}[1h]) > 0 unless last_over_time({__name__=~"quorate_.*backup_vanished_snapshots_total"}[1h]) == last_over_time({__name__=~"quorate_.*backup_vanished_snapshots_total"}[1d] offset 1h)) or increase(quorate_etcdbackup_vanished_snapshots_total[1h]) or increase(quorate_talosetcdbackup_vanished_snapshots_total[1h]) or increase(quorate_externaletcdbackup_vanished_snapshots_total[1h])) > 0
     for: 1m
     labels: {severity: warning}
     annotations:

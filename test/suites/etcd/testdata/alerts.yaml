@@ -125,3 +125,29 @@ tests:
         command: kubectl describe externaletcdbackup plane -n ops
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#backups-fail
         runbook: Check the backup's Ready condition, fix the cluster, the object store or the Secret that it names, and run quorate backup now.
+# A new manager pod finds losses before its first scrape, so its counters never rise. Old losses stay quiet after missed scrapes.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_etcdbackup_recording_gaps_total{namespace="new", etcdbackup="hourly"}', values: _x10 1x70 _x20 1x100}
+  - {series: 'quorate_talosetcdbackup_recording_gaps_total{namespace="new", talosetcdbackup="hourly"}', values: _x10 1x190}
+  - {series: 'quorate_externaletcdbackup_vanished_snapshots_total{namespace="new", externaletcdbackup="plane"}', values: _x10 2x190}
+  - {series: 'quorate_etcdbackup_vanished_snapshots_total{namespace="new", etcdbackup="hourly"}', values: _x10 0x190}
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing", namespace="new"})
+    eval_time: 15m
+    exp_samples:
+    - {labels: '{alertname="QuorateRecordingGap"}', value: 2}
+    - {labels: '{alertname="QuorateSnapshotsVanished"}', value: 1}
+  - {expr: 'ALERTS{namespace="new"}', eval_time: 75m, exp_samples: []}
+  - {expr: 'ALERTS{namespace="new"}', eval_time: 155m, exp_samples: []}
+# Neither a long absence of the manager nor its early end hides a gap.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_etcdbackup_recording_gaps_total{namespace="restarts", etcdbackup="returned"}', values: 0x9 _x110 1x100}
+  - {series: 'quorate_etcdbackup_recording_gaps_total{namespace="restarts", etcdbackup="reset"}', values: _x118 0 0 1 0x100}
+  - {series: 'quorate_etcdbackup_recording_gaps_total{namespace="restarts", etcdbackup="replaced"}', values: _x120 1 stale}
+  promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing", namespace="restarts"})
+    eval_time: 150m
+    exp_samples: [{labels: '{}', value: 3}]
+  - {expr: 'ALERTS{namespace="restarts"}', eval_time: 185m, exp_samples: []}
