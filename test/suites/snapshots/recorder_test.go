@@ -344,6 +344,8 @@ func TestRecorderAndLargeDeletions(t *testing.T) {
 	if s := r.recorder.State(); s.Gaps != 1 || !errors.Is(s.Gap, etcd.ErrLargeResponse) {
 		t.Errorf("%+v", s)
 	}
+	// The cluster is idle, so its last segment may end before the snapshot. The manager takes the time since from the recorder too.
+	r.archive.Recorded = r.recorder.State().Stored
 	if ranges := r.index().Ranges(); len(ranges) < 2 || ranges[0].FromRevision != missed || ranges[1].ToRevision != missed-1 {
 		t.Errorf("the states before and after revision %d are not both restorable: %v", missed, ranges)
 	}
