@@ -297,7 +297,7 @@ func (x *Index) followsGap(root *node) bool {
 	}
 	for _, n := range slices.Backward(x.nodes[:root.position]) {
 		if n.source == root.source {
-			return n.Last != root.After && !isAcrossRestore(n.Last, root.After)
+			return n.Last != root.After && !snapshot.IsRestoredSince(n.Last, root.After)
 		}
 	}
 	return false

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
@@ -187,6 +189,30 @@ func TestRangesAndTargets(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFollowsGap(t *testing.T) {
+	const last = snapshot.RevisionBump + 20
+	for name, c := range map[string]struct {
+		next int64
+		want bool
+	}{
+		"no revision is missing":         {last, false},
+		"revisions are missing":          {last + 5, true},
+		"a restore":                      {last + snapshot.RevisionBump, false},
+		"a set-back":                     {last - 5, true},
+		"a set-back to before a restore": {10, true},
+	} {
+		w := newWorld(t)
+		for i, after := range []int64{last - 1, c.next} {
+			w.position = Position{Revision: after, Time: at(int64(10 * i))}
+			end := w.position.Time.Add(time.Minute)
+			w.write(end, func(s *Writer) { must(t, s.Add([]*mvccpb.Event{put(after + 1)}, Arrival{Time: end})) })
+		}
+		if tail, _ := w.index().Newest(w.source); tail.After != c.next || tail.FollowsGap != c.want {
+			t.Errorf("%s: got %+v, want FollowsGap to be %t", name, tail, c.want)
+		}
 	}
 }
 
