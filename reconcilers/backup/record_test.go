@@ -283,3 +283,17 @@ func TestOutageOfEtcdDoesNotMultiplyTheListings(t *testing.T) {
 		}
 	})
 }
+
+func TestDamageIsReportedDespiteAFailedStatusWrite(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.write(2 * time.Minute)
+		w.unstore(slices.Max(w.named("changes-")))
+		w.broken["patch status"] = errors.New("the API server is down")
+		if _, err := w.try(); err == nil {
+			t.Error("the status was written")
+		}
+		if !w.warned(v1alpha1.EventChangesDamaged) {
+			t.Error("no event")
+		}
+	})
+}
