@@ -50,6 +50,11 @@ func TestChaosOnRealNodes(t *testing.T) {
 				t.Log(describe(e))
 			}
 			t.Log(state.Stdout, tail(events.Stdout, 80))
+			for i := range home {
+				pod := fmt.Sprintf("%s-%d", name, i)
+				log, _ := nodes.Kubectl(context.Background(), "", "logs", "-n", namespace, "--container=etcd", "--tail=200", pod)
+				t.Logf("the log of %s:\n%s%s", pod, log.Stdout, log.Stderr)
+			}
 		}
 	}()
 	etcd := realnode.Etcd{Cluster: nodes, Namespace: namespace, Name: name}
