@@ -158,7 +158,7 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 	})
 	// The manager that found the gap may have stopped before its event and its metric reached anybody.
 	if tail.FollowsGap && tail.Base == nil && c.backup.BackupSpec().Continuous != nil {
-		c.reportGaps(c.backup, v1alpha1.EventRecordingGap, 1, "The recording has a gap from before its restart. Quorate records from a new snapshot.")
+		c.reportGaps(c.backup, v1alpha1.EventRecordingGap, "Record", 1, "The recording has a gap from before its restart. Quorate records from a new snapshot.")
 	}
 	return trouble{}
 }
@@ -288,12 +288,12 @@ func (c *recordingCycle) warnOfProblems(all []changes.Problem) {
 		return
 	}
 	r.problem = all[0].Message
-	c.warnOfDamage("Some recorded changes cannot be restored: " + r.problem + ". Check the bucket's lifecycle rules and who has write access.")
+	c.warnOfDamage("Reconcile", "Some recorded changes cannot be restored: "+r.problem+". Check the bucket's lifecycle rules and who has write access.")
 }
 
-func (c *recordingCycle) warnOfDamage(text string) {
+func (c *recordingCycle) warnOfDamage(action, text string) {
 	c.recording.locked(func() { c.recording.note = text })
-	c.reportGaps(c.backup, v1alpha1.EventChangesDamaged, 1, text)
+	c.reportGaps(c.backup, v1alpha1.EventChangesDamaged, action, 1, text)
 }
 
 // holdRecording stops the watch if the reconcile ended before the step record. An outage of the store or of an

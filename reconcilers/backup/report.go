@@ -86,15 +86,16 @@ func (p *reporter) warnOfGap() {
 	cause := conditions.Cut(conditions.Sentence(state.Gap), conditions.MaxNote/2)
 	text := fmt.Sprintf("A gap was found at %s: %s Quorate records from a new snapshot.", conditions.Time(state.GapFound), cause)
 	p.recording.locked(func() { p.recording.note = text })
-	p.reportGaps(p.backup, v1alpha1.EventRecordingGap, state.Gaps-p.gaps, text)
+	p.reportGaps(p.backup, v1alpha1.EventRecordingGap, "Record", state.Gaps-p.gaps, text)
 	p.gaps = state.Gaps
 }
 
 // reportGaps sends the event at once. A reconcile's own events are dropped if its status write fails.
-func (r *Reconciler) reportGaps(b v1alpha1.Backup, reason string, gaps int, text string) {
+// Events with the same reason and action are merged into a series, which keeps only the first text.
+func (r *Reconciler) reportGaps(b v1alpha1.Backup, reason, action string, gaps int, text string) {
 	r.Metrics.gap(b, gaps)
 	r.Log.Info(text, kindOf(b), client.ObjectKeyFromObject(b).String())
-	r.Events.Eventf(b, nil, corev1.EventTypeWarning, reason, "Record", "%s", conditions.Cut(conditions.WithoutRPC(text), conditions.MaxNote))
+	r.Events.Eventf(b, nil, corev1.EventTypeWarning, reason, action, "%s", conditions.Cut(conditions.WithoutRPC(text), conditions.MaxNote))
 }
 
 // outline is the part of a recording's state that a reconcile reacts to.

@@ -71,7 +71,7 @@ func (c *verifier) verifyChanges(ctx context.Context) error {
 			text += " That period cannot be restored any more. Check who has write access to the store, and whether the members have different data."
 		}
 		c.continuous.surveyChanges(ctx)
-		c.continuous.warnOfDamage(text)
+		c.continuous.warnOfDamage("Verify", text)
 		c.AgainWithin(soonest)
 	default:
 		c.log.Error(err, "could not verify the recorded changes")
