@@ -16,8 +16,8 @@ const (
 	ErrListMembers ErrorCode = "ERR_LIST_MEMBERS"
 	// ErrRemoveMember means that etcd failed to remove a member.
 	ErrRemoveMember ErrorCode = "ERR_REMOVE_MEMBER"
-	// ErrMoveLeader means that leadership could not be moved away from a member that is about
-	// to be removed.
+	// ErrMoveLeader means that leadership could not be moved to another member, for example
+	// before the leader is removed.
 	ErrMoveLeader ErrorCode = "ERR_MOVE_LEADER"
 	// ErrOtherCluster means that the responding etcd cluster is not the one recorded in
 	// status.clusterID.

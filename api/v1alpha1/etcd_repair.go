@@ -135,7 +135,7 @@ type AbsentNode struct {
 type RepairAction string
 
 const (
-	// RepairRestart deletes the member's pod.
+	// RepairRestart deletes the member's pod, and tries to move the leadership.
 	RepairRestart RepairAction = "Restart"
 	// RepairReplace removes the member and deletes its PVC, so that it joins again with an
 	// empty volume.

@@ -210,8 +210,8 @@ const (
 	// EventRemovalWithheld means that a member was not removed because the cluster would have
 	// lost quorum.
 	EventRemovalWithheld = "RemovalWithheld"
-	// EventLeaderMoved means that leadership was moved away from a member that is about to be
-	// removed or restarted.
+	// EventLeaderMoved means that leadership was moved to another member, for example before
+	// the leader is removed or restarted.
 	EventLeaderMoved = "LeaderMoved"
 	// EventMemberReplaced means that a member's PVC and pod are deleted so that it rejoins
 	// with an empty volume.

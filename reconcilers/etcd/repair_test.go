@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -43,6 +44,54 @@ func TestHungMemberIsRestartedOnce(t *testing.T) {
 	if others(); l.pod(1).UID == pod || l.claim(1).UID != volume {
 		l.fatal("want one restart on the same volume")
 	}
+}
+
+// A leader can hang while it sends a snapshot, and a restart of the recipient does not end that.
+func TestRestartOfAHungMemberMovesTheLeadershipOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare   func(*life)
+		wantMoves int
+	}{
+		"the members agree":                   {func(*life) {}, 1},
+		"no data is chosen":                   {(*life).disputeMain0, 0},
+		"only the leader has the chosen data": {func(l *life) { l.disputeMain0(); l.choose("main-0") }, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := settledLife(t, 3)
+			l.withComparedDatabase()
+			l.leader, l.diskOf(2).frozenPod = l.seat(0).ID, l.pod(2).UID
+			c.prepare(l)
+			for end := l.clock.Now().Add(3 * deadline); l.clock.Now().Before(end); l.pass() {
+				l.diskOf(2).frozenPod = l.pod(2).UID
+			}
+			if l.events("Restarting pod main-2") != 1 || l.events("Leadership moved") != c.wantMoves {
+				l.fatal(fmt.Sprintf("want one restart, and %d moves of the leadership", c.wantMoves))
+			}
+		})
+	}
+}
+
+func TestRepairMovesTheLeadershipToAMemberWithConfirmedData(t *testing.T) {
+	l := settledLife(t, 5)
+	l.withComparedDatabase()
+	l.passFor(checkInterval / 2) // No comparison is due at the deadline, where it would confirm all members.
+	l.leader, l.diskOf(4).frozenPod = l.seat(0).ID, l.pod(4).UID
+	for end := l.clock.Now().Add(2 * deadline); l.clock.Now().Before(end); l.pass() {
+		found := &l.etcd().Status.Repair
+		found.IndependentMembers = slices.DeleteFunc(found.IndependentMembers, func(m v1alpha1.IndependentMember) bool {
+			return m.ID != etcdclient.FormatID(l.seat(2).ID)
+		})
+	}
+	if l.leader != l.seat(2).ID {
+		l.fatal("main-2 does not lead")
+	}
+}
+
+// disputeMain0 gives main-0 other data than main-1, while main-2 cannot be compared.
+func (l *life) disputeMain0() {
+	l.diskOf(1).wrong = true
+	l.passFor(checkInterval + time.Minute)
+	l.wantStatus("ERR_DATA_MISMATCH")
 }
 
 func TestDamagedVolumeIsReplaced(t *testing.T) {

@@ -130,4 +130,5 @@ func TestFrozenMemberIsRestarted(t *testing.T) {
 	if after, _ := p.at(1); after.ID != before.ID {
 		t.Error("the member was replaced")
 	}
+	p.told(v1alpha1.EventLeaderMoved)
 }

@@ -115,7 +115,7 @@ func (a *Action) TransferLeadership(ctx context.Context, leader guard.Member, le
 	}
 	if err := a.callEtcd(ctx, view.ClientURLs[leader.ID], func(conn Conn) error { return conn.MoveLeader(ctx, to.ID) }); err != nil {
 		out.Log.Info("cannot move leadership", "why", err.Error())
-		out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s. Quorate will retry.", leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
+		out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s.", leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
 		return true
 	}
 	out.Inform(v1alpha1.EventLeaderMoved, fmt.Sprintf("Leadership moved from %s to %s.", leader.Label(), to.Label()))

@@ -103,7 +103,7 @@ func decide(f facts) decision {
 		return f.act(v1alpha1.RepairRestart, fmt.Sprintf("etcd has not responded for %s", f.deadline))
 	case f.symptom == hanging && late:
 		return decision{needsPerson: true, text: fmt.Sprintf("Member %s is still unhealthy after a restart, and its volume shows no damage. %s",
-			f.name, f.advise("Check its logs and its network, or replace the member: %s"))}
+			f.name, f.advise("Check its logs, the leader's logs and the network, or replace the member: %s"))}
 	case f.symptom == hanging && !f.restarted && f.enabled:
 		return wait("Quorate will restart pod %s if its member stays unhealthy for %s.", f.name, f.deadline)
 	case f.symptom == crashing && !late && f.enabled:

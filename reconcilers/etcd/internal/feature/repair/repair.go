@@ -279,7 +279,7 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	r.Out.Await(fmt.Sprintf("Repairing member %s: %s.", pod.Name, d.text))
 	switch {
 	case d.action == v1alpha1.RepairRestart:
-		return action.DeletePod(ctx, pod)
+		return r.restart(ctx, action, pod)
 	case listed:
 		return r.RemoveNext(ctx, []guard.Member{m})
 	}

@@ -1,0 +1,48 @@
+package repair
+
+import (
+	"context"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// restart also moves the leadership, because the fault may be the leader's. If etcd sends a snapshot over
+// a pooled connection to a pod that has vanished, it sends the member no entries until TCP gives up after
+// about 15 minutes. A restart of the member does not end that wait.
+func (r *Reconciler) restart(ctx context.Context, action *act.Action, pod *corev1.Pod) error {
+	if err := action.DeletePod(ctx, pod); err != nil {
+		return err
+	}
+	s := r.State
+	if next, found := nextLeader(s, r.Out.Status.Repair.IndependentMembers); found && s.Leader().Leader && s.Leader().Healthy {
+		others := slices.DeleteFunc(slices.Clone(s.View.Members), func(m guard.Member) bool { return m.ID == next.ID })
+		action.TransferLeadership(ctx, s.Leader(), others...)
+	}
+	return nil
+}
+
+// nextLeader returns a ready follower whose data may be copied. It prefers one whose data a comparison has
+// confirmed, but does not require that, since a large database may be compared only once a day.
+func nextLeader(s *state.Observed, confirmed []v1alpha1.IndependentMember) (next guard.Member, found bool) {
+	for i := range s.Replicas() {
+		m, _ := s.Member(i)
+		pod := s.Pod(i)
+		isReady := pod != nil && pod.DeletionTimestamp.IsZero() && conditions.IsPodReady(pod)
+		if !isReady || !m.Healthy || m.Leader || m.Learner || !s.MayBeCopied(m) {
+			continue
+		}
+		if slices.ContainsFunc(confirmed, func(c v1alpha1.IndependentMember) bool { return c.ID == etcdclient.FormatID(m.ID) }) {
+			return m, true
+		}
+		next, found = m, true
+	}
+	return next, found
+}
