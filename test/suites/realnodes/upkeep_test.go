@@ -114,9 +114,14 @@ func TestUpkeepOfVolumes(t *testing.T) {
 		written(t, e)
 		kubectl(t, "patch", "etcd", e.Name, "--type=merge", "-p", `{"spec":{"storage":{"size":"16Gi"}}}`)
 		reaches(t, e, "observedGeneration=2", "space.quota=2Gi")
-		if got, _ := e.Get(t.Context()); !strings.Contains(realnode.Describe(got), "data-"+e.Name+"-2 (8Gi). "+why) {
-			t.Errorf("the status does not say %q: %s", why, realnode.Describe(got))
-		}
+		// The status first waits for the StatefulSet controller.
+		must(t, cluster.Until(within(t, limit), "the status to say "+why, func(ctx context.Context) error {
+			got, err := e.Get(ctx)
+			if err == nil && !strings.Contains(realnode.Describe(got), "data-"+e.Name+"-2 (8Gi). "+why) {
+				err = fmt.Errorf("the status is %s", realnode.Describe(got))
+			}
+			return err
+		}))
 	}
 	kubectl(t, "patch", "etcd", "rigid", "--type=merge", "-p", `{"spec":{"storage":{"onResize":"Replace"}}}`)
 	// These nodes have no storage driver, so the test does its part.
