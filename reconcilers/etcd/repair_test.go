@@ -87,6 +87,32 @@ func TestRepairMovesTheLeadershipToAMemberWithConfirmedData(t *testing.T) {
 	}
 }
 
+// The leadership cannot move, and the member with wrong data serves until the learner has joined.
+func TestHungLearnerIsReplacedIfOnlyTheLeaderHasTheChosenData(t *testing.T) {
+	l := settledLife(t, 3)
+	l.withComparedDatabase()
+	l.leader, l.diskOf(2).frozenPod, l.seat(2).Learner = l.seat(0).ID, l.pod(2).UID, true
+	learner, chosen := l.seat(2).ID, l.unchanged(0)
+	hang := func(d time.Duration) {
+		for end := l.clock.Now().Add(d); l.clock.Now().Before(end); l.pass() {
+			if l.seat(2) != nil && l.seat(2).ID == learner { // It hangs in each new pod too.
+				l.diskOf(2).frozenPod, l.seat(2).Learner = l.pod(2).UID, true
+			}
+		}
+	}
+	l.disputeMain0()
+	if hang(2 * deadline); l.events("Replacing member") > 0 {
+		l.fatal("a member was replaced before the choice")
+	}
+	l.choose("main-0")
+	hang(2 * deadline)
+	chosen()
+	l.wantNoWrongData()
+	if l.events("Keeping the data of main-2") != 1 {
+		l.fatal("the learner's volume was not kept")
+	}
+}
+
 // disputeMain0 gives main-0 other data than main-1, while main-2 cannot be compared.
 func (l *life) disputeMain0() {
 	l.diskOf(1).wrong = true

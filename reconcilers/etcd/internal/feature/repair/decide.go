@@ -42,6 +42,8 @@ type facts struct {
 	hasFreeNode   bool
 	// restarted is set if a repair has restarted the member since it became unhealthy.
 	restarted bool
+	// needsThisLeader is set for a learner in a dispute if no follower could send it the chosen data.
+	needsThisLeader bool
 	// repeats counts the earlier repairs of this member within repeatWindow deadlines.
 	repeats map[v1alpha1.RepairAction]int
 	enabled bool
@@ -75,7 +77,8 @@ func wait(format string, args ...any) decision {
 	return decision{waits: true, text: fmt.Sprintf(format, args...)}
 }
 
-// decide gives up a volume only if its data is shown to be damaged or wrong, or its Node is gone.
+// decide gives up a volume only if its data is shown to be damaged or wrong, if its Node is gone, or if its
+// learner holds up the end of a dispute.
 func decide(f facts) decision {
 	late := f.unhealthyFor >= f.deadline
 	switch {
@@ -99,6 +102,8 @@ func decide(f facts) decision {
 		return decision{}
 	case f.damage != "" && late:
 		return f.act(v1alpha1.RepairReplace, "its volume is damaged: "+f.damage)
+	case f.symptom == hanging && f.needsThisLeader && late: // The leader sends a new snapshot only to a new member ID.
+		return f.act(v1alpha1.RepairReplace, fmt.Sprintf("it has not finished copying the chosen data within %s, and makes no progress", f.deadline))
 	case f.symptom == hanging && !f.restarted && late:
 		return f.act(v1alpha1.RepairRestart, fmt.Sprintf("etcd has not responded for %s", f.deadline))
 	case f.symptom == hanging && late:

@@ -189,6 +189,9 @@ func factsOf(s *state.Observed, ordinal int, hasFreeNode bool) facts {
 		name: pod.Name, unlisted: !listed, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
 		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal), hold: diagnose.ReplaceHold(s, ordinal),
 	}
+	if _, canMove := nextLeader(s, nil); m.Learner && !canMove {
+		f.needsThisLeader = s.Etcd.Status.Repair.DataDisputed && s.MayBeCopied(s.Leader())
+	}
 	starts := []time.Time{since, pod.CreationTimestamp.Time}
 	if quorate := s.Condition(v1alpha1.ConditionQuorate); quorate != nil && quorate.Status == metav1.ConditionTrue {
 		starts = append(starts, quorate.LastTransitionTime.Time)
