@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/testing/edits"
 )
 
@@ -104,12 +105,17 @@ func TestHungLearnerIsReplacedIfOnlyTheLeaderHasTheChosenData(t *testing.T) {
 	if hang(2 * deadline); l.events("Replacing member") > 0 {
 		l.fatal("a member was replaced before the choice")
 	}
+	l.diskOf(2).oldData = []agent.OldData{{}}
 	l.choose("main-0")
+	if hang(2 * deadline); l.events("Replacing member") > 0 {
+		l.fatal("a volume with old data was replaced")
+	}
+	l.diskOf(2).oldData = []agent.OldData{}
 	hang(2 * deadline)
 	chosen()
 	l.wantNoWrongData()
-	if l.events("Keeping the data of main-2") != 1 {
-		l.fatal("the learner's volume was not kept")
+	if l.events("Keeping the data of main-2") > 0 || l.events("Keeping the data of main-1") != 1 {
+		l.fatal("want the voter's volume to be kept, and not the learner's")
 	}
 }
 

@@ -42,7 +42,7 @@ type facts struct {
 	hasFreeNode   bool
 	// restarted is set if a repair has restarted the member since it became unhealthy.
 	restarted bool
-	// needsThisLeader is set for a learner in a dispute if no follower could send it the chosen data.
+	// needsThisLeader is set for a learner if only the leader has the data that was chosen in a dispute.
 	needsThisLeader bool
 	// repeats counts the earlier repairs of this member within repeatWindow deadlines.
 	repeats map[v1alpha1.RepairAction]int
@@ -71,14 +71,16 @@ type decision struct {
 	text string
 	// needsPerson is set if the member will stay unhealthy without one, and waits if time may be enough.
 	needsPerson, waits bool
+	// isDisposable is set if the volume need not be kept despite a dispute. A kept one could leave the next pod without a volume.
+	isDisposable bool
 }
 
 func wait(format string, args ...any) decision {
 	return decision{waits: true, text: fmt.Sprintf(format, args...)}
 }
 
-// decide gives up a volume only if its data is shown to be damaged or wrong, if its Node is gone, or if its
-// learner holds up the end of a dispute.
+// decide gives up a volume only if its data is shown to be damaged or wrong, if its Node is gone, or if it
+// has only a learner's copy of the leader's data.
 func decide(f facts) decision {
 	late := f.unhealthyFor >= f.deadline
 	switch {
@@ -103,7 +105,11 @@ func decide(f facts) decision {
 	case f.damage != "" && late:
 		return f.act(v1alpha1.RepairReplace, "its volume is damaged: "+f.damage)
 	case f.symptom == hanging && f.needsThisLeader && late: // The leader sends a new snapshot only to a new member ID.
-		return f.act(v1alpha1.RepairReplace, fmt.Sprintf("it has not finished copying the chosen data within %s, and makes no progress", f.deadline))
+		d := f.act(v1alpha1.RepairReplace, fmt.Sprintf("it has not responded for %s, and only the leader can send it the chosen data", f.deadline))
+		d.isDisposable = true
+		return d
+	case f.symptom == hanging && f.needsThisLeader && f.enabled:
+		return wait("Quorate will replace the learner %s if it stays unhealthy for %s and has no old data.", f.name, f.deadline)
 	case f.symptom == hanging && !f.restarted && late:
 		return f.act(v1alpha1.RepairRestart, fmt.Sprintf("etcd has not responded for %s", f.deadline))
 	case f.symptom == hanging && late:

@@ -151,7 +151,11 @@ func (r *Reconciler) examine(ctx context.Context, ordinal int) facts {
 	if f.unhealthyFor < f.deadline || f.symptom != hanging && f.symptom != crashing {
 		return f
 	}
-	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Busy && f.symptom == hanging { // A frozen agent reports nothing.
+	report, err := r.Remote.DiskReport(ctx, ordinal)
+	if err != nil || report.OldData == nil || len(report.OldData) > 0 { // The volume may have more than a copy, so the learner is only restarted.
+		f.needsThisLeader = false
+	}
+	if report.Busy && f.symptom == hanging { // A frozen agent reports nothing.
 		f.symptom = busy
 		return f
 	}
@@ -189,9 +193,7 @@ func factsOf(s *state.Observed, ordinal int, hasFreeNode bool) facts {
 		name: pod.Name, unlisted: !listed, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
 		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal), hold: diagnose.ReplaceHold(s, ordinal),
 	}
-	if _, canMove := nextLeader(s, nil); m.Learner && !canMove {
-		f.needsThisLeader = s.Etcd.Status.Repair.DataDisputed && s.MayBeCopied(s.Leader())
-	}
+	f.needsThisLeader = m.Learner && hasOnlyLeaderChosenData(s)
 	starts := []time.Time{since, pod.CreationTimestamp.Time}
 	if quorate := s.Condition(v1alpha1.ConditionQuorate); quorate != nil && quorate.Status == metav1.ConditionTrue {
 		starts = append(starts, quorate.LastTransitionTime.Time)
@@ -257,7 +259,7 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 		return err
 	}
 	// The volume of a member that never started in this cluster may have the data of an earlier one.
-	mayBeOnlyCopy := s.IsCorrupt(m) || status.DataDisputed || !m.Started && diagnose.IsStranded(s, ordinal)
+	mayBeOnlyCopy := s.IsCorrupt(m) || status.DataDisputed && !d.isDisposable || !m.Started && diagnose.IsStranded(s, ordinal)
 	if d.action == v1alpha1.RepairReplace && mayBeOnlyCopy {
 		if err := r.keepVolume(ctx, ordinal); err != nil {
 			advice := cmp.Or(diagnose.ReplaceHold(s, ordinal), "To replace the member and lose that data, run: "+diagnose.ReplaceCommand(s.Names, ordinal))

@@ -46,3 +46,9 @@ func nextLeader(s *state.Observed, confirmed []v1alpha1.IndependentMember) (next
 	}
 	return next, found
 }
+
+// hasOnlyLeaderChosenData reports whether a dispute keeps the leadership with a healthy leader.
+func hasOnlyLeaderChosenData(s *state.Observed) bool {
+	trusted := slices.DeleteFunc(slices.Clone(s.View.Members), func(m guard.Member) bool { return !s.MayBeCopied(m) })
+	return s.Etcd.Status.Repair.DataDisputed && len(trusted) == 1 && trusted[0].Leader && trusted[0].Healthy
+}
