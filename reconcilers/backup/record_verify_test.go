@@ -37,6 +37,22 @@ func failVerification(t *testing.T, deletion error) {
 	})
 }
 
+func TestFailedVerificationIsNotMergedIntoAnotherEvent(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.r.Events.Eventf(w.backup(), nil, "Warning", v1alpha1.EventChangesDamaged, "Reconcile", "A segment is missing.")
+		w.replayed = "different"
+		w.hours(1)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for _, text := range w.series {
+			if strings.Contains(text, "failed their verification") {
+				return
+			}
+		}
+		t.Errorf("no event shows the failed verification: %v", w.series)
+	})
+}
+
 func TestVerificationGivesWayToARequest(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
 		w.replayTime = 20 * time.Minute

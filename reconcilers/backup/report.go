@@ -94,7 +94,7 @@ func (p *reporter) warnOfGap() {
 // Events with the same reason and action are merged into a series, which keeps only the first text.
 func (r *Reconciler) reportGaps(b v1alpha1.Backup, reason, action string, gaps int, text string) {
 	r.Metrics.gap(b, gaps)
-	r.Log.Info(text, kindOf(b), client.ObjectKeyFromObject(b).String())
+	r.Log.Info(text, kindOf(b), client.ObjectKeyFromObject(b).String(), "reason", reason)
 	r.Events.Eventf(b, nil, corev1.EventTypeWarning, reason, action, "%s", conditions.Cut(conditions.WithoutRPC(text), conditions.MaxNote))
 }
 

@@ -81,6 +81,8 @@ type world struct {
 	stored func(name string)
 	events []string
 	asked  []string
+	// series has the text that a user sees for each reason and action. Kubernetes merges such events, and keeps the first text.
+	series map[string]string
 }
 
 // etcdThen is what etcd was at some moment.
@@ -252,10 +254,16 @@ func (w *world) Inspect(_ context.Context, path string) (found snapshot.Inspecti
 // eventRecorder keeps events.
 type eventRecorder struct{ *world }
 
-func (r eventRecorder) Eventf(_, _ runtime.Object, kind, reason, _, note string, args ...any) {
+func (r eventRecorder) Eventf(_, _ runtime.Object, kind, reason, action, note string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.events = append(r.events, kind+" "+reason+": "+fmt.Sprintf(note, args...))
+	if r.series == nil {
+		r.series = map[string]string{}
+	}
+	if key := reason + "/" + action; r.series[key] == "" {
+		r.series[key] = fmt.Sprintf(note, args...)
+	}
 }
 
 func (w *world) took() []string {
