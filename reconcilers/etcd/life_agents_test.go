@@ -81,7 +81,14 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 // passFor lets at least this much time pass.
 func (l *life) passFor(d time.Duration) {
 	l.t.Helper()
+	l.passWithFault(d, func() {})
+}
+
+// passWithFault is passFor with a fault that is renewed before each reconcile.
+func (l *life) passWithFault(d time.Duration, renew func()) {
+	l.t.Helper()
 	for end := l.clock.Now().Add(d); l.clock.Now().Before(end); {
+		renew()
 		if l.pass(); l.broken != "" {
 			l.fatal(l.broken)
 		}

@@ -299,8 +299,10 @@ func (e livingEtcd) Remove(_ context.Context, id uint64) error {
 }
 
 func (e livingEtcd) MoveLeader(_ context.Context, to uint64) error {
-	e.l.leader = to
-	return nil
+	if e.l.moveFailure == nil {
+		e.l.leader = to
+	}
+	return e.l.moveFailure
 }
 
 func (livingEtcd) Lock(context.Context) (func() error, error) {

@@ -68,6 +68,8 @@ type life struct {
 	oldEntries func(ctx context.Context, address string) (rejoin.Witness, error)
 	// helperFailure makes the seed pod and the pod that checks the store fail with this message.
 	helperFailure string
+	// moveFailure is etcd's answer to each request to move the leadership.
+	moveFailure error
 	// isSeedSlow keeps the seed pod running.
 	isSeedSlow bool
 	// stagers plays the staging pods.

@@ -62,9 +62,7 @@ func TestRestartOfAHungMemberMovesTheLeadershipOnce(t *testing.T) {
 			l.withComparedDatabase()
 			l.leader, l.diskOf(2).frozenPod = l.seat(0).ID, l.pod(2).UID
 			c.prepare(l)
-			for end := l.clock.Now().Add(3 * deadline); l.clock.Now().Before(end); l.pass() {
-				l.diskOf(2).frozenPod = l.pod(2).UID
-			}
+			l.passWithFault(3*deadline, func() { l.diskOf(2).frozenPod = l.pod(2).UID })
 			if l.events("Restarting pod main-2") != 1 || l.events("Leadership moved") != c.wantMoves {
 				l.fatal(fmt.Sprintf("want one restart, and %d moves of the leadership", c.wantMoves))
 			}
@@ -72,17 +70,28 @@ func TestRestartOfAHungMemberMovesTheLeadershipOnce(t *testing.T) {
 	}
 }
 
+func TestFailedMoveOfTheLeadershipDoesNotHoldUpARestart(t *testing.T) {
+	l := settledLife(t, 3)
+	l.leader, l.diskOf(2).frozenPod = l.seat(0).ID, l.pod(2).UID
+	l.moveFailure = context.DeadlineExceeded
+	l.passFor(3 * deadline)
+	if l.events("Restarting pod main-2") != 1 || l.events("Cannot move leadership from") != 1 || l.events("Leadership moved") != 0 {
+		l.fatal("want one restart, and one warning of the failed move")
+	}
+	l.settle()
+}
+
 func TestRepairMovesTheLeadershipToAMemberWithConfirmedData(t *testing.T) {
 	l := settledLife(t, 5)
 	l.withComparedDatabase()
 	l.passFor(checkInterval / 2) // No comparison is due at the deadline, where it would confirm all members.
 	l.leader, l.diskOf(4).frozenPod = l.seat(0).ID, l.pod(4).UID
-	for end := l.clock.Now().Add(2 * deadline); l.clock.Now().Before(end); l.pass() {
+	l.passWithFault(2*deadline, func() {
 		found := &l.etcd().Status.Repair
 		found.IndependentMembers = slices.DeleteFunc(found.IndependentMembers, func(m v1alpha1.IndependentMember) bool {
 			return m.ID != etcdclient.FormatID(l.seat(2).ID)
 		})
-	}
+	})
 	if l.leader != l.seat(2).ID {
 		l.fatal("main-2 does not lead")
 	}
@@ -95,11 +104,11 @@ func TestHungLearnerIsReplacedIfOnlyTheLeaderHasTheChosenData(t *testing.T) {
 	l.leader, l.diskOf(2).frozenPod, l.seat(2).Learner = l.seat(0).ID, l.pod(2).UID, true
 	learner, chosen := l.seat(2).ID, l.unchanged(0)
 	hang := func(d time.Duration) {
-		for end := l.clock.Now().Add(d); l.clock.Now().Before(end); l.pass() {
+		l.passWithFault(d, func() {
 			if l.seat(2) != nil && l.seat(2).ID == learner { // It hangs in each new pod too.
 				l.diskOf(2).frozenPod, l.seat(2).Learner = l.pod(2).UID, true
 			}
-		}
+		})
 	}
 	l.disputeMain0()
 	if hang(2 * deadline); l.events("Replacing member") > 0 {

@@ -108,19 +108,23 @@ func (a *Action) SetPeerURLs(ctx context.Context, m guard.Member, peerURLs []str
 // TransferLeadership moves leadership to a healthy voter that is not leaving, and reports the result
 // in the status. It returns false, and does nothing, if there is no such voter.
 func (a *Action) TransferLeadership(ctx context.Context, leader guard.Member, leaving ...guard.Member) (attempted bool) {
-	view, out := a.actor.state.View, a.actor.out
-	to, ok := guard.Successor(view.Members, append([]guard.Member{leader}, leaving...))
-	if !ok {
-		return false
+	to, found := guard.Successor(a.actor.state.View.Members, append([]guard.Member{leader}, leaving...))
+	if found {
+		a.TransferLeadershipTo(ctx, leader, to)
 	}
+	return found
+}
+
+// TransferLeadershipTo moves leadership to a voter that the caller has chosen, and reports the result in the status.
+func (a *Action) TransferLeadershipTo(ctx context.Context, leader, to guard.Member) {
+	view, out := a.actor.state.View, a.actor.out
 	if err := a.callEtcd(ctx, view.ClientURLs[leader.ID], func(conn Conn) error { return conn.MoveLeader(ctx, to.ID) }); err != nil {
 		out.Log.Info("cannot move leadership", "why", err.Error())
 		out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s.", leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
-		return true
+		return
 	}
 	out.Inform(v1alpha1.EventLeaderMoved, fmt.Sprintf("Leadership moved from %s to %s.", leader.Label(), to.Label()))
 	out.AgainWithin(state.RequeueImmediate)
-	return true
 }
 
 func (a *Action) callEtcd(ctx context.Context, urls []string, do func(Conn) error) error {

@@ -23,8 +23,7 @@ func (r *Reconciler) restart(ctx context.Context, action *act.Action, pod *corev
 	}
 	s := r.State
 	if next, found := nextLeader(s, r.Out.Status.Repair.IndependentMembers); found && s.Leader().Leader && s.Leader().Healthy {
-		others := slices.DeleteFunc(slices.Clone(s.View.Members), func(m guard.Member) bool { return m.ID == next.ID })
-		action.TransferLeadership(ctx, s.Leader(), others...)
+		action.TransferLeadershipTo(ctx, s.Leader(), next)
 	}
 	return nil
 }
@@ -32,19 +31,21 @@ func (r *Reconciler) restart(ctx context.Context, action *act.Action, pod *corev
 // nextLeader returns a ready follower whose data may be copied. It prefers one whose data a comparison has
 // confirmed, but does not require that, since a large database may be compared only once a day.
 func nextLeader(s *state.Observed, confirmed []v1alpha1.IndependentMember) (next guard.Member, found bool) {
+	var preferred, others []guard.Member
 	for i := range s.Replicas() {
 		m, _ := s.Member(i)
 		pod := s.Pod(i)
 		isReady := pod != nil && pod.DeletionTimestamp.IsZero() && conditions.IsPodReady(pod)
-		if !isReady || !m.Healthy || m.Leader || m.Learner || !s.MayBeCopied(m) {
+		if !isReady || !s.MayBeCopied(m) {
 			continue
 		}
 		if slices.ContainsFunc(confirmed, func(c v1alpha1.IndependentMember) bool { return c.ID == etcdclient.FormatID(m.ID) }) {
-			return m, true
+			preferred = append(preferred, m)
+		} else {
+			others = append(others, m)
 		}
-		next, found = m, true
 	}
-	return next, found
+	return guard.Successor(append(preferred, others...), nil)
 }
 
 // hasOnlyLeaderChosenData reports whether a dispute keeps the leadership with a healthy leader.
