@@ -119,11 +119,17 @@ func (c *Config) eachOldData(yield func(path, name string) bool) {
 	}
 }
 
-// measureOldData never returns nil, which stands for an older agent.
+// measureOldData never returns nil, which stands for an older agent. An entry without a name stands for
+// whatever it could not read or name, so that an empty list proves that there is no old data.
 func (c *Config) measureOldData() []OldData {
 	found := []OldData{}
 	for path, name := range c.eachOldData {
 		found = append(found, OldData{Name: name, Size: disk.SizeOf(path)})
+	}
+	entries, err := os.ReadDir(c.DataDir)
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !oldDataDir.MatchString(e.Name()) })
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(entries) > len(found) {
+		found = append(found, OldData{})
 	}
 	return found
 }

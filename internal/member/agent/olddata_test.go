@@ -58,7 +58,7 @@ func (v *restoredVolume) wantAfterSweep(want ...string) {
 	var got []string
 	for _, data := range v.measureOldData() {
 		got = append(got, data.Name)
-		if data.Size < 60<<20 {
+		if data.Name != "" && data.Size < 60<<20 {
 			v.t.Errorf("%+v lacks its WAL", data)
 		}
 	}
@@ -79,9 +79,9 @@ func TestOnlyAnOrderDeletesOldData(t *testing.T) {
 	usersCopy := filepath.Join(v.DataDir, ReplacedDir+".2030")
 	v.must(os.Mkdir(usersCopy, 0o700))
 	v.order("c-d,unknown-b,unknown-d")
-	v.wantAfterSweep("b-c")
+	v.wantAfterSweep("b-c", "")
 	v.restore()
-	v.wantAfterSweep("d-e", "b-c")
+	v.wantAfterSweep("d-e", "b-c", "")
 	if !exists(usersCopy) {
 		t.Error("a directory that no agent has made was deleted")
 	}
@@ -124,5 +124,18 @@ func TestAgentLeavesALockedSeed(t *testing.T) {
 				t.Error("the disk has not followed once the lock was free")
 			}
 		})
+	}
+}
+
+// The controller deletes a learner's volume if the list is empty.
+func TestUnreadableOldDataIsNotReportedAsNone(t *testing.T) {
+	unnamed, unreadable := newRestoredVolume(t), newRestoredVolume(t)
+	unnamed.must(os.Mkdir(filepath.Join(unnamed.DataDir, ReplacedDir+".1"), 0o700))
+	unreadable.DataDir = filepath.Join(unreadable.DataDir, "file")
+	unreadable.must(os.WriteFile(unreadable.DataDir, nil, 0o600))
+	for _, v := range []*restoredVolume{unnamed, unreadable} {
+		if got := v.measureOldData(); !slices.Equal(got, []OldData{{}}) {
+			t.Errorf("%s has the old data %v, want one entry without a name", v.DataDir, got)
+		}
 	}
 }
