@@ -67,7 +67,7 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 		answer = map[string]any{"name": name, "token": l.config().Cluster.Token, "state": rejoin.NoWAL, "busy": disk.busy, "free": cmp.Or(disk.free, 1<<40)}
 		if !disk.hasOldAgent {
 			answer["seLinuxLevel"] = disk.seLinuxLevel
-			answer["oldData"] = disk.oldData
+			answer["oldData"] = append([]agent.OldData{}, disk.oldData...) // Only an older agent has no list.
 		}
 		if disk.member != 0 {
 			answer["state"], answer["clusterID"] = rejoin.HasWAL, disk.cluster

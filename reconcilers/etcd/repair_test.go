@@ -62,7 +62,7 @@ func TestRestartOfAHungMemberMovesTheLeadershipOnce(t *testing.T) {
 			l.withComparedDatabase()
 			l.leader, l.diskOf(2).frozenPod = l.seat(0).ID, l.pod(2).UID
 			c.prepare(l)
-			l.passWithFault(3*deadline, func() { l.diskOf(2).frozenPod = l.pod(2).UID })
+			l.passWithFault(3*deadline, l.hangInEveryPod(2))
 			if l.events("Restarting pod main-2") != 1 || l.events("Leadership moved") != c.wantMoves {
 				l.fatal(fmt.Sprintf("want one restart, and %d moves of the leadership", c.wantMoves))
 			}
@@ -99,33 +99,71 @@ func TestRepairMovesTheLeadershipToAMemberWithConfirmedData(t *testing.T) {
 
 // The leadership cannot move, and the member with wrong data serves until the learner has joined.
 func TestHungLearnerIsReplacedIfOnlyTheLeaderHasTheChosenData(t *testing.T) {
-	l := settledLife(t, 3)
-	l.withComparedDatabase()
-	l.leader, l.diskOf(2).frozenPod, l.seat(2).Learner = l.seat(0).ID, l.pod(2).UID, true
-	learner, chosen := l.seat(2).ID, l.unchanged(0)
-	hang := func(d time.Duration) {
-		l.passWithFault(d, func() {
-			if l.seat(2) != nil && l.seat(2).ID == learner { // It hangs in each new pod too.
-				l.diskOf(2).frozenPod, l.seat(2).Learner = l.pod(2).UID, true
+	for name, c := range map[string]struct {
+		prepare func(*played)
+		isKept  bool
+	}{
+		"only a copy":    {func(*played) {}, false},
+		"old data":       {func(d *played) { d.oldData = []agent.OldData{{Name: "a-b"}} }, true},
+		"unknown data":   {func(d *played) { d.oldData = []agent.OldData{{}} }, true},
+		"an older agent": {func(d *played) { d.hasOldAgent = true }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := settledLife(t, 3)
+			l.withComparedDatabase()
+			c.prepare(l.diskOf(2))
+			l.leader, l.seat(2).Learner = l.seat(0).ID, true
+			hang, chosen := l.hangInEveryPod(2), l.unchanged(0)
+			l.disputeMain0()
+			if l.passWithFault(2*deadline, hang); l.events("Replacing member") > 0 {
+				l.fatal("a member was replaced before the choice")
+			}
+			l.choose("main-0")
+			l.passWithFault(2*deadline, hang)
+			chosen()
+			l.wantNoWrongData()
+			if isKept := l.events("Keeping the data of main-2") > 0; isKept != c.isKept || l.events("Keeping the data of main-1") != 1 {
+				l.fatal(fmt.Sprintf("want the voter's volume to be kept, and the learner's: %t", c.isKept))
 			}
 		})
 	}
+}
+
+func TestHungVoterIsNotReplacedInADispute(t *testing.T) {
+	l := settledLife(t, 3)
+	l.withComparedDatabase()
+	l.leader = l.seat(0).ID
+	hang := l.hangInEveryPod(2)
 	l.disputeMain0()
-	if hang(2 * deadline); l.events("Replacing member") > 0 {
-		l.fatal("a member was replaced before the choice")
-	}
-	l.diskOf(2).oldData = []agent.OldData{{}}
 	l.choose("main-0")
-	if hang(2 * deadline); l.events("Replacing member") > 0 {
-		l.fatal("a volume with old data was replaced")
+	if l.passWithFault(3*deadline, hang); l.events("Replacing member main-2") > 0 {
+		l.fatal("a voter whose data was never compared was replaced")
 	}
-	l.diskOf(2).oldData = []agent.OldData{}
-	hang(2 * deadline)
-	chosen()
-	l.wantNoWrongData()
-	if l.events("Keeping the data of main-2") > 0 || l.events("Keeping the data of main-1") != 1 {
-		l.fatal("want the voter's volume to be kept, and not the learner's")
+}
+
+func TestHungLearnerIsReplacedIfTheOtherChosenMemberIsDown(t *testing.T) {
+	l := settledLife(t, 5)
+	l.withComparedDatabase()
+	l.leader, l.seat(4).Learner, l.diskOf(2).wrong = l.seat(0).ID, true, true
+	hangLearner := l.hangInEveryPod(4)
+	l.disputeMain0()
+	hangVoter := l.hangInEveryPod(3)
+	l.choose("main-0 and main-3")
+	if l.passWithFault(4*deadline, func() { hangLearner(); hangVoter() }); l.events("Replacing member main-4") != 1 {
+		l.fatal("want one replacement of the learner")
 	}
+}
+
+// hangInEveryPod freezes a member, and returns a fault that keeps it frozen until it is replaced.
+func (l *life) hangInEveryPod(ordinal int) (renew func()) {
+	member := *l.seat(ordinal)
+	renew = func() {
+		if seat := l.seat(ordinal); seat != nil && seat.ID == member.ID {
+			l.diskOf(ordinal).frozenPod, seat.Learner = l.pod(ordinal).UID, member.Learner
+		}
+	}
+	renew()
+	return renew
 }
 
 // disputeMain0 gives main-0 other data than main-1, while main-2 cannot be compared.

@@ -30,7 +30,7 @@ import (
 const (
 	// interval is the time between two comparisons. A restarted member is compared at once.
 	interval = 5 * time.Minute
-	// confirmAfter is the time until a comparison is repeated, to confirm a finding or after a failure.
+	// confirmAfter is the time until a comparison is repeated, to confirm a finding or after a failure under an alarm.
 	confirmAfter = 5 * time.Second
 	// smallDatabase is the size up to which hashing everything takes only tens of milliseconds.
 	smallDatabase = 64 << 20

@@ -42,8 +42,10 @@ type facts struct {
 	hasFreeNode   bool
 	// restarted is set if a repair has restarted the member since it became unhealthy.
 	restarted bool
-	// needsThisLeader is set for a learner if only the leader has the data that was chosen in a dispute.
+	// needsThisLeader is set for a learner if only the leader can send the data that was chosen in a dispute.
 	needsThisLeader bool
+	// hasNoOldData is set if the agent confirms that no restore or recovery has left data on the volume.
+	hasNoOldData bool
 	// repeats counts the earlier repairs of this member within repeatWindow deadlines.
 	repeats map[v1alpha1.RepairAction]int
 	enabled bool
@@ -79,8 +81,8 @@ func wait(format string, args ...any) decision {
 	return decision{waits: true, text: fmt.Sprintf(format, args...)}
 }
 
-// decide gives up a volume only if its data is shown to be damaged or wrong, if its Node is gone, or if it
-// has only a learner's copy of the leader's data.
+// decide gives up a volume only if its data is shown to be damaged or wrong, if its Node is gone, or if its
+// learner holds up the end of a dispute.
 func decide(f facts) decision {
 	late := f.unhealthyFor >= f.deadline
 	switch {
@@ -104,12 +106,13 @@ func decide(f facts) decision {
 		return decision{}
 	case f.damage != "" && late:
 		return f.act(v1alpha1.RepairReplace, "its volume is damaged: "+f.damage)
-	case f.symptom == hanging && f.needsThisLeader && late: // The leader sends a new snapshot only to a new member ID.
+	case f.symptom == hanging && f.needsThisLeader && late && (f.hasNoOldData || f.restarted):
+		// The leader sends a new snapshot only to a new member ID. A volume that has to be kept gets a restart first.
 		d := f.act(v1alpha1.RepairReplace, fmt.Sprintf("it has not responded for %s, and only the leader can send it the chosen data", f.deadline))
-		d.isDisposable = true
+		d.isDisposable = f.hasNoOldData
 		return d
-	case f.symptom == hanging && f.needsThisLeader && f.enabled:
-		return wait("Quorate will replace the learner %s if it stays unhealthy for %s and has no old data.", f.name, f.deadline)
+	case f.symptom == hanging && f.needsThisLeader && !late && f.enabled:
+		return wait("Quorate will restart or replace the learner %s if it stays unhealthy for %s.", f.name, f.deadline)
 	case f.symptom == hanging && !f.restarted && late:
 		return f.act(v1alpha1.RepairRestart, fmt.Sprintf("etcd has not responded for %s", f.deadline))
 	case f.symptom == hanging && late:

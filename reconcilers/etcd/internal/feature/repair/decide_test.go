@@ -10,6 +10,7 @@ import (
 func TestDecide(t *testing.T) {
 	const late = 10 * time.Minute
 	replace, restart := decision{action: v1alpha1.RepairReplace}, decision{action: v1alpha1.RepairRestart}
+	discard := decision{action: v1alpha1.RepairReplace, isDisposable: true}
 	waits, needsPerson := decision{waits: true}, decision{needsPerson: true}
 	for _, tt := range []struct {
 		name  string
@@ -27,6 +28,10 @@ func TestDecide(t *testing.T) {
 		{"crashing without damage", facts{symptom: crashing, enabled: true, unhealthyFor: late}, decision{}},
 		{"hanging", facts{symptom: hanging, enabled: true, unhealthyFor: late}, restart},
 		{"hanging after a restart", facts{symptom: hanging, enabled: true, unhealthyFor: late, restarted: true}, needsPerson},
+		{"a learner in a dispute, before the deadline", facts{symptom: hanging, enabled: true, needsThisLeader: true, restarted: true}, waits},
+		{"a learner with only a copy", facts{symptom: hanging, enabled: true, unhealthyFor: late, needsThisLeader: true, hasNoOldData: true}, discard},
+		{"a learner that may have old data", facts{symptom: hanging, enabled: true, unhealthyFor: late, needsThisLeader: true}, restart},
+		{"that learner after a restart", facts{symptom: hanging, enabled: true, unhealthyFor: late, needsThisLeader: true, restarted: true}, replace},
 		{"its Node exists", facts{symptom: unschedulable, enabled: true, unhealthyFor: late, nodeAbsentFor: -1, hasFreeNode: true}, needsPerson},
 		{"it has yet to join, and its Node exists", facts{symptom: unschedulable, unlisted: true, enabled: true, unhealthyFor: late, nodeAbsentFor: -1}, decision{}},
 		{"its Node has just gone", facts{symptom: unschedulable, enabled: true, unhealthyFor: late, hasFreeNode: true}, waits},

@@ -152,9 +152,7 @@ func (r *Reconciler) examine(ctx context.Context, ordinal int) facts {
 		return f
 	}
 	report, err := r.Remote.DiskReport(ctx, ordinal)
-	if err != nil || report.OldData == nil || len(report.OldData) > 0 { // The volume may have more than a copy, so the learner is only restarted.
-		f.needsThisLeader = false
-	}
+	f.hasNoOldData = err == nil && report.OldData != nil && len(report.OldData) == 0
 	if report.Busy && f.symptom == hanging { // A frozen agent reports nothing.
 		f.symptom = busy
 		return f
@@ -193,7 +191,7 @@ func factsOf(s *state.Observed, ordinal int, hasFreeNode bool) facts {
 		name: pod.Name, unlisted: !listed, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
 		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal), hold: diagnose.ReplaceHold(s, ordinal),
 	}
-	f.needsThisLeader = m.Learner && hasOnlyLeaderChosenData(s)
+	f.needsThisLeader = m.Learner && isLeadershipHeldByDispute(s)
 	starts := []time.Time{since, pod.CreationTimestamp.Time}
 	if quorate := s.Condition(v1alpha1.ConditionQuorate); quorate != nil && quorate.Status == metav1.ConditionTrue {
 		starts = append(starts, quorate.LastTransitionTime.Time)

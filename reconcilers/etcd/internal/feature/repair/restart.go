@@ -48,8 +48,9 @@ func nextLeader(s *state.Observed, confirmed []v1alpha1.IndependentMember) (next
 	return guard.Successor(append(preferred, others...), nil)
 }
 
-// hasOnlyLeaderChosenData reports whether a dispute keeps the leadership with a healthy leader.
-func hasOnlyLeaderChosenData(s *state.Observed) bool {
-	trusted := slices.DeleteFunc(slices.Clone(s.View.Members), func(m guard.Member) bool { return !s.MayBeCopied(m) })
-	return s.Etcd.Status.Repair.DataDisputed && len(trusted) == 1 && trusted[0].Leader && trusted[0].Healthy
+// isLeadershipHeldByDispute reports whether a healthy leader has the chosen data, and no follower can take over.
+func isLeadershipHeldByDispute(s *state.Observed) bool {
+	_, hasSuccessor := nextLeader(s, nil)
+	leader := s.Leader()
+	return s.Etcd.Status.Repair.DataDisputed && leader.Leader && leader.Healthy && s.MayBeCopied(leader) && !hasSuccessor
 }
