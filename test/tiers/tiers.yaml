@@ -32,6 +32,7 @@ packages:
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestDrainsWaitDuringADispute: 9
       TestHighUserIDs: 4
+      TestLearnerJoinsAfterItsSnapshotHangs: 6
       TestLeasedKeysOutliveARestore: 11
       TestMemberIsNotRemovedForAVolumeThatCannotExist: 5
       TestMembersRunOutOfMemory: 5
