@@ -13,7 +13,7 @@
 #
 # Minutes are estimates for two cores of a 2.0 GHz Xeon. Correct them when a slice takes longer.
 
-minutes: {quick: 9, ci: 20}
+minutes: {quick: 9, ci: 26}
 
 packages:
   - path: test/suites/realnodes
@@ -108,15 +108,14 @@ packages:
 
   - path: test/harness/faketalos
     default: long
-    # These test the product's Talos client. The others test the simulator.
+    # The named tests are for the product's Talos client. The others test the simulator.
     ci:
       - TestContract
       - TestCutSnapshotByTheProduct
-      - TestRecoverPastUnstartedLearners
-      - TestRecoverRebootsNodesThatGaveUp
       - TestRestoreByTheProduct
       - TestSilentNodeAndTheProduct
     minutes: 9
+    alone: {TestRecoverPastUnstartedLearners: 2, TestRecoverRebootsNodesThatGaveUp: 2}
 
   - path: test/suites/etcd
     default: long
@@ -168,9 +167,10 @@ packages:
   - path: test/suites/talosrestore
     default: long
     quick: [TestLiveRestore]
-    ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
+    ci: [TestControllerOnAControlPlane]
     minutes: 21
     alone:
+      TestContainerIsKilled: 3
       TestCrashMatrixOfReplacedPods: 8
       TestRestoreOfALargeDatabase: 12
       TestRestoreToATarget: 5
