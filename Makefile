@@ -8,10 +8,10 @@ MAKEFLAGS += --no-print-directory
 
 # One set of flags for everything, the control plane's parts included: packages
 # that several programs share are compiled once, and the result is reproducible.
-# No debug tables: they double the time that linking a test takes.
+# No debug tables: they add a tenth to the time for compiling, and double the time for linking a test.
 # go test does not vet, since `make verify` does.
 export CGO_ENABLED := 0
-export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -ldflags=-w -vet=off
+export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -gcflags=all=-dwarf=false -ldflags=-w -vet=off
 
 # Releases need the security fixes of this Go version, and the tests run what is released.
 # The go command downloads it as a module, also where it is set to ignore the toolchain line.
