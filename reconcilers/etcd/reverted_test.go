@@ -291,3 +291,33 @@ func TestKubernetesRevertsARestoreWhoseMembersRun(t *testing.T) {
 	l.passFor(5 * time.Minute)
 	l.wantReadyWith(3)
 }
+
+// clockVersions is an API server whose resource versions are the time, and that takes ten minutes for each list.
+type clockVersions struct {
+	versionedLists
+	unit time.Duration
+}
+
+func (s clockVersions) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	s.version += int(10 * time.Minute / s.unit)
+	return s.versionedLists.List(ctx, list, options...)
+}
+
+func TestResourceVersionsFromAClockHoldNothing(t *testing.T) {
+	for _, unit := range []time.Duration{time.Nanosecond, time.Microsecond} {
+		t.Run(unit.String(), func(t *testing.T) {
+			l := settledLife(t, 5)
+			l.apiStore.version = int(l.apiStore.clock.Now().UnixNano() / int64(unit))
+			l.r.Live = clockVersions{versionedLists{l.apiStore}, unit}
+			l.mustChange(newGate(t), edits.Replicas(3))
+			l.passFor(5 * time.Minute)
+			l.wantReadyWith(3)
+			op := l.restore(l.withBackup().add(1, nil))
+			l.reconcileRestore(5 * time.Minute)
+			l.wantPhase(op, v1alpha1.PhaseCompleted, "")
+			if _, isHeld := gate.Held(l.etcd()); isHeld {
+				l.fatal("the Etcd is held")
+			}
+		})
+	}
+}

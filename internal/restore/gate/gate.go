@@ -297,6 +297,19 @@ func (g *Gate) hosting(ctx context.Context, cluster types.NamespacedName) (Hosti
 // writes it takes 14 h at 10,000 a second.
 const rewindLeap = 500_000_000
 
+// maxRevision is more than etcd reaches with three years of 10,000 writes a second, or with 999 restores. It is less
+// than the Unix time in milliseconds, or in any smaller unit.
+const maxRevision = 1_000_000_000_000
+
+// HasLeapt reports whether a restore has raised an API server's revision between two resource versions. Kubernetes
+// promises nothing about their distance, so it is false unless both can be etcd's revisions. On GKE, for example, a
+// version can be the time in nanoseconds.
+func HasLeapt(earlier, later string) bool {
+	from, fromErr := strconv.ParseInt(earlier, 10, 64)
+	to, toErr := strconv.ParseInt(later, 10, 64)
+	return fromErr == nil && toErr == nil && to < maxRevision && to-from >= rewindLeap
+}
+
 // Timeline tells by the revision of an API server's etcd that it was rewound between two
 // looks: by a restore of Quorate it is higher by a leap then, and by one of a bare snapshot
 // lower. Safe for many at once.
@@ -317,7 +330,7 @@ func (t *Timeline) Rewound(resourceVersion string) bool {
 	defer t.mu.Unlock()
 	was := t.at
 	t.at = is
-	return was > 0 && (is < was || is-was >= rewindLeap)
+	return was > 0 && (is < was || HasLeapt(strconv.FormatUint(was, 10), resourceVersion))
 }
 
 // Below reports whether the resource version of a list shows that the API server's etcd has

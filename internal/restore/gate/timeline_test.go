@@ -18,6 +18,11 @@ func TestTimeline(t *testing.T) {
 		{"", false}, {"700", false}, {"700", false}, {"900", false}, {"", false}, {"none", false},
 		{"850", true}, {"851", false}, {strconv.Itoa(851 + rewindLeap - 1), false}, {strconv.Itoa(850 + 2*rewindLeap + 1000), true},
 		{strconv.Itoa(850 + 2*rewindLeap + 1001), false}, {"12", true},
+		// A clock in milliseconds, in microseconds and in nanoseconds.
+		{"1754840911946", false}, {"1755840911946", false}, {"1754840911946783", false}, {"1754841911946783", false},
+		{"1754840911946783017", false}, {"1754840912946783017", false}, {"1754840911946783017", true},
+		// An etcd that has been restored many times.
+		{"998000000012", true}, {"999000000012", true},
 	} {
 		if got := line.Rewound(c.version); got != c.want {
 			t.Errorf("%d: %q: rewound %t, want %t", i, c.version, got, c.want)

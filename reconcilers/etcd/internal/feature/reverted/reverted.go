@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/restore/gate"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -72,17 +70,10 @@ func (r *Reconciler) holdIfRestored(ctx context.Context, unfinished ...client.Ob
 	if err := r.Live.List(ctx, &list, client.InNamespace(s.Etcd.Namespace), client.Limit(1)); err != nil {
 		return fmt.Errorf("read the API server's revision: %w", err)
 	}
-	if slices.ContainsFunc(unfinished, func(o client.Object) bool { return predatesRestore(o, list.ResourceVersion) }) {
+	if slices.ContainsFunc(unfinished, func(o client.Object) bool { return gate.HasLeapt(o.GetResourceVersion(), list.ResourceVersion) }) {
 		return r.hold(ctx)
 	}
 	return nil
-}
-
-// predatesRestore is false for an API server whose resource versions are not numbers.
-func predatesRestore(o client.Object, currentVersion string) bool {
-	written, writtenErr := strconv.ParseInt(o.GetResourceVersion(), 10, 64)
-	current, currentErr := strconv.ParseInt(currentVersion, 10, 64)
-	return writtenErr == nil && currentErr == nil && snapshot.IsRestoredSince(written, current)
 }
 
 // hold ends the reconcile quietly after a failure, because a write of the status would erase the evidence.
