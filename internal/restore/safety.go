@@ -202,7 +202,7 @@ func (s *SafetySnapshots) archive(of snapshot.Meta) changes.Archive {
 func (s *SafetySnapshots) scratch() string { return filepath.Dir(s.Folder.SnapshotPath()) }
 
 func (s *SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []Node, withoutQuorum bool) (snapshot.Meta, error) {
-	now, err := s.archive(meta).FreeSecond(ctx, s.Now().UTC().Truncate(time.Second), time.Second) // A controller may take a snapshot too.
+	now, err := stored.FreeSecond(ctx, s.Store, s.Now().UTC().Truncate(time.Second), time.Second) // A controller may take a snapshot too.
 	if err != nil {
 		return snapshot.Meta{}, err
 	}

@@ -24,18 +24,26 @@ const metaWriter = "quorateput"
 // Put sends a short object at once, and a long one in blocks. It does without the SDK's uploader,
 // which allocates a whole block for every object, and leaves the blocks of a failed upload behind.
 func (a *azure) Put(ctx context.Context, name string, r io.Reader) (Info, error) {
-	return putRepeatably(ctx, a, name, r, a.put)
+	return putRepeatably(ctx, a, name, r, func(r io.Reader) (Info, error) { return a.put(ctx, name, r, nil) })
 }
 
-func (a *azure) put(ctx context.Context, name string, r io.Reader) (Info, error) {
+func (a *azure) putIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
+	return putRepeatably(ctx, a, name, r, func(r io.Reader) (Info, error) { return a.put(ctx, name, r, ifAbsent()) })
+}
+
+func ifAbsent() *blob.AccessConditions {
+	return &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: new(azcore.ETagAny)}}
+}
+
+func (a *azure) put(ctx context.Context, name string, r io.Reader, condition *blob.AccessConditions) (Info, error) {
 	part, end, err := firstPart(r)
 	info := Info{Name: name, Size: int64(len(part))}
 	switch {
 	case err != nil:
 	case end:
-		info.Version, err = a.upload(ctx, name, part, nil)
+		info.Version, err = a.upload(ctx, name, part, condition)
 	default:
-		u := &blockUpload{azure: a, name: name, nonce: nonce()}
+		u := &blockUpload{azure: a, name: name, nonce: nonce(), condition: condition}
 		if info, err = u.run(ctx, part, r); err != nil {
 			u.discard(ctx)
 		}
@@ -72,7 +80,7 @@ func (a *azure) upload(ctx context.Context, name string, data []byte, condition 
 }
 
 func (a *azure) Create(ctx context.Context, name string, data []byte) (Version, error) {
-	v, err := a.write(ctx, name, data, &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: new(azcore.ETagAny)}})
+	v, err := a.write(ctx, name, data, ifAbsent())
 	if err != nil {
 		return "", fmt.Errorf("create object %s: %w", name, changed(err, ErrExists))
 	}
@@ -126,6 +134,7 @@ type blockUpload struct {
 	*azure
 	name, nonce string
 	ids         []string
+	condition   *blob.AccessConditions
 }
 
 // run begins with a full buffer.
@@ -141,7 +150,9 @@ func (u *blockUpload) run(ctx context.Context, buffer []byte, r io.Reader) (Info
 			return Info{}, err
 		}
 	}
-	out, err := u.blob(u.name).CommitBlockList(ctx, u.ids, &blockblob.CommitBlockListOptions{Metadata: map[string]*string{metaWriter: &u.nonce}})
+	out, err := u.blob(u.name).CommitBlockList(ctx, u.ids, &blockblob.CommitBlockListOptions{
+		Metadata: map[string]*string{metaWriter: &u.nonce}, AccessConditions: u.condition,
+	})
 	if err == nil {
 		info.Version = versionOfTag(out.ETag)
 		return info, nil

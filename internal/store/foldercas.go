@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-
-	"github.com/quorate/quorate/internal/base/disk"
 )
 
 func (f *folder) Create(ctx context.Context, name string, data []byte) (Version, error) {
@@ -62,20 +59,11 @@ func (f *folder) unchanged(ctx context.Context, name string, v Version) error {
 	return err
 }
 
-// swap writes if the condition holds, with no other writer in between.
+// swap is put for a small object.
 func (f *folder) swap(ctx context.Context, name string, data []byte, condition func() error) (Version, error) {
-	if err := errors.Join(checkName(name), checkSmall(name, data)); err != nil {
+	if err := checkSmall(name, data); err != nil {
 		return "", err
 	}
-	temp, info, err := f.temp(ctx, name, bytes.NewReader(data))
-	if err != nil {
-		return "", err
-	}
-	defer os.Remove(temp) // a success has moved it away
-	return info.Version, f.locked(ctx, func() error {
-		if err := condition(); err != nil {
-			return err
-		}
-		return disk.Replace(temp, f.path(name))
-	})
+	info, err := f.put(ctx, name, bytes.NewReader(data), condition)
+	return info.Version, err
 }

@@ -21,14 +21,23 @@ const (
 )
 
 func (f *folder) Put(ctx context.Context, name string, r io.Reader) (Info, error) {
-	info, err := f.put(ctx, name, r)
+	info, err := f.put(ctx, name, r, func() error { return nil })
 	if err != nil {
 		return Info{}, fmt.Errorf("put object %s: %w", name, classifyFile(err))
 	}
 	return info, nil
 }
 
-func (f *folder) put(ctx context.Context, name string, r io.Reader) (Info, error) {
+func (f *folder) putIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
+	info, err := f.put(ctx, name, r, func() error { return CheckAbsent(ctx, f, name) })
+	if err != nil {
+		return Info{}, fmt.Errorf("put object %s: %w", name, classifyFile(err))
+	}
+	return info, nil
+}
+
+// put writes if the condition holds, with no other writer in between.
+func (f *folder) put(ctx context.Context, name string, r io.Reader, condition func() error) (Info, error) {
 	if err := checkName(name); err != nil {
 		return Info{}, err
 	}
@@ -37,7 +46,12 @@ func (f *folder) put(ctx context.Context, name string, r io.Reader) (Info, error
 		return Info{}, err
 	}
 	defer os.Remove(temp) // a success has moved it away
-	return info, f.locked(ctx, func() error { return disk.Replace(temp, f.path(name)) })
+	return info, f.locked(ctx, func() error {
+		if err := condition(); err != nil {
+			return err
+		}
+		return disk.Replace(temp, f.path(name))
+	})
 }
 
 // temp writes an object into a file of its own, to the disk, and describes it. It is

@@ -29,16 +29,16 @@ func markUndeletable(ctx context.Context, s Store, name string, err error) error
 	}
 }
 
-// putRepeatably implements Put with a store's upload. A store that overwrites nothing also refuses to repeat an upload
+// putRepeatably implements Put with a store's upload. A condition, or a store that overwrites nothing, also refuses to repeat an upload
 // whose response was lost, so a refusal is a success if the object has this content. The object is downloaded to find
 // that out, because an ETag is no checksum on Azure or with a KMS key.
-func putRepeatably(ctx context.Context, s Store, name string, r io.Reader, upload func(context.Context, string, io.Reader) (Info, error)) (Info, error) {
+func putRepeatably(ctx context.Context, s Store, name string, r io.Reader, upload func(io.Reader) (Info, error)) (Info, error) {
 	if err := checkName(name); err != nil {
 		return Info{}, err
 	}
 	content := &hashed{source: r}
-	info, err := upload(ctx, name, content)
-	if isRefusal(err) && (content.err == nil || errors.Is(content.err, io.EOF)) {
+	info, err := upload(content)
+	if (isRefusal(err) || errors.Is(err, errCondition)) && (content.err == nil || errors.Is(content.err, io.EOF)) {
 		info, err = findEqual(ctx, s, name, content, err)
 	}
 	if err != nil {

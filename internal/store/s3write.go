@@ -29,23 +29,45 @@ const (
 // which needs three times the memory, masks the first error, and reports a completed upload as
 // failed if the reply is lost.
 func (b *bucket) Put(ctx context.Context, name string, r io.Reader) (Info, error) {
-	return putRepeatably(ctx, b, name, r, b.put)
+	return putRepeatably(ctx, b, name, r, func(r io.Reader) (Info, error) { return b.put(ctx, name, r, orIfAbsent) })
 }
 
-func (b *bucket) put(ctx context.Context, name string, r io.Reader) (Info, error) {
+// putIfAbsent needs no probe, which would leave an object in a bucket that refuses deletions. Stores reject a condition
+// with many different errors, so the write is repeated without the condition if the name is still free.
+func (b *bucket) putIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
+	commit := func(write func(ifNoneMatch *string) error) error {
+		err := write(aws.String("*"))
+		if !mayBeRejectedCondition(err) && !errors.Is(err, ErrDenied) && !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		switch err := CheckAbsent(ctx, b, name); {
+		case errors.Is(err, ErrExists):
+			return errCondition
+		case err != nil:
+			return err
+		}
+		return write(nil)
+	}
+	return putRepeatably(ctx, b, name, r, func(r io.Reader) (Info, error) { return b.put(ctx, name, r, commit) })
+}
+
+// commitFunc chooses the condition of the request that makes an object visible, and may repeat that request.
+type commitFunc func(write func(ifNoneMatch *string) error) error
+
+func (b *bucket) put(ctx context.Context, name string, r io.Reader, commit commitFunc) (Info, error) {
 	part, end, err := firstPart(r)
 	switch {
 	case err != nil:
 		return Info{}, err
 	case end:
 		info := Info{Name: name, Size: int64(len(part))}
-		err := orIfAbsent(func(ifNoneMatch *string) (err error) {
+		err := commit(func(ifNoneMatch *string) (err error) {
 			info.Version, err = b.putObject(ctx, name, part, s3.PutObjectInput{IfNoneMatch: ifNoneMatch})
 			return err
 		})
 		return info, err
 	}
-	u := &upload{bucket: b, name: name, nonce: nonce(), buffer: part}
+	u := &upload{bucket: b, name: name, nonce: nonce(), buffer: part, commit: commit}
 	return u.run(ctx, r)
 }
 
@@ -129,6 +151,7 @@ type upload struct {
 	buffer []byte
 	parts  []types.CompletedPart
 	size   int64
+	commit commitFunc
 	// options are for the requests after the first.
 	options []func(*s3.Options)
 }
@@ -189,7 +212,7 @@ func (u *upload) part(ctx context.Context, content []byte) error {
 // complete makes the object visible. If the answer is lost, the object says who put it.
 func (u *upload) complete(ctx context.Context) (Info, error) {
 	b := u.bucket
-	err := orIfAbsent(func(ifNoneMatch *string) error {
+	err := u.commit(func(ifNoneMatch *string) error {
 		_, err := b.api.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 			Bucket: &b.bucket, Key: b.key(u.name), UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}, IfNoneMatch: ifNoneMatch,
 		}, u.options...)

@@ -97,11 +97,13 @@ func unprovedText(all []Unproved, kind string) string {
 		names = append(names, u.Name)
 	}
 	last, otherwise := all[len(all)-1], "put the earlier secrets bundle back if you have replaced it, or restore a snapshot that you trust by name with --allow-unsigned"
+	check := "Check"
 	if kind != talosKind {
+		check = "If another cluster with this name uses the prefix, keep them, and give each backup its own prefix. Otherwise, check"
 		otherwise = "add the age identity that they were taken with to the Secret, below the current identity"
 	}
 	return fmt.Sprintf("The store contains untrusted %s, which Quorate does not list, count or delete (%s: %s). "+
-		"Check who has write access to the store and delete them, or %s.", some(names), last.Name, conditions.OneLine(last.Why), otherwise)
+		"%s who has write access to the store and delete them, or %s.", some(names), last.Name, conditions.OneLine(last.Why), check, otherwise)
 }
 
 func vanishedText(names []string, left *Entry) string {

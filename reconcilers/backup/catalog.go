@@ -229,10 +229,10 @@ func (c Catalog) crowded(now time.Time) bool {
 	return true
 }
 
-// has tells whether anything is in the store by a snapshot's name. What nobody vouches for is
-// written over.
+// has tells whether anything is in the store by a snapshot's name.
 func (c Catalog) has(name string) bool {
 	return slices.Contains(c.Foreign, name) ||
+		slices.ContainsFunc(c.Unproved, func(u Unproved) bool { return u.Name == name }) ||
 		slices.ContainsFunc(slices.Concat(c.Whole, c.NotTaken), func(e Entry) bool { return e.Name == name }) ||
 		slices.ContainsFunc(c.Partial, func(o store.Info) bool { return o.Name == name })
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
-	"github.com/quorate/quorate/internal/store"
 )
 
 // File is an unencrypted snapshot in scratch space.
@@ -139,7 +138,8 @@ func (a Archive) Derive(ctx context.Context, p Point, d Derivation) (_ snapshot.
 
 // Save stores a file that Build made of a point as a derived snapshot, and verifies it.
 func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snapshot.Meta, error) {
-	at, err := a.FreeSecond(ctx, d.Now().UTC().Truncate(time.Second).Add(-time.Second), -time.Second) // A later name would be that of the next backup.
+	// A later name would be that of the next backup.
+	at, err := stored.FreeSecond(ctx, a.Store, d.Now().UTC().Truncate(time.Second).Add(-time.Second), -time.Second)
 	if err != nil {
 		return snapshot.Meta{}, err
 	}
@@ -157,24 +157,6 @@ type inspected snapshot.Inspection
 
 func (i inspected) Inspect(context.Context, string) (snapshot.Inspection, error) {
 	return snapshot.Inspection(i), nil
-}
-
-// FreeSecond returns the first time from at on, in steps, whose name no snapshot has. It fails after 60 steps.
-func (a Archive) FreeSecond(ctx context.Context, at time.Time, step time.Duration) (time.Time, error) {
-	for range 60 {
-		name := snapshot.SnapshotName(at)
-		_, err := a.Store.Stat(ctx, name)
-		if errors.Is(err, store.ErrNotFound) {
-			if _, err = a.Store.Stat(ctx, snapshot.PartsName(name)); errors.Is(err, store.ErrNotFound) {
-				return at, nil
-			}
-		}
-		if err != nil {
-			return time.Time{}, err
-		}
-		at = at.Add(step)
-	}
-	return time.Time{}, errors.New("every snapshot name within a minute is taken")
 }
 
 // Find returns the newest snapshot that was derived with a token, or false.

@@ -198,11 +198,14 @@ func TestSlowerWriterKeepsAFinishedSnapshot(t *testing.T) {
 		}
 		path := filepath.Join(t.TempDir(), "snapshot")
 		must(t, os.WriteFile(path, sample.Of(t, "/other"), 0o600))
-		if _, err := (stored.Taking{Store: s, Key: w.Key, Inspector: w.Worker, Now: time.Now}).StoreFile(t.Context(), w.meta(10), path); !errors.Is(err, store.ErrExists) {
-			t.Errorf("during the %s: %v", during, err)
-		}
-		if f, err := w.build(toLatest); err != nil || f.Digest != first.Digest {
-			t.Errorf("during the %s: the store has revision %d, %v", during, f.Revision, err)
+		slower, err := stored.Taking{Store: s, Key: w.Key, Inspector: w.Worker, Now: time.Now}.StoreFile(t.Context(), w.meta(10), path)
+		must(t, err)
+		for _, m := range []snapshot.Meta{first, slower} {
+			p, err := w.Named(t.Context(), m.Name)
+			must(t, err)
+			if err := stored.WriteDescribed(t.Context(), w.Store, w.Key, p.Base, io.Discard); err != nil || p.Base.Digest != m.Digest {
+				t.Errorf("during the %s: %s has revision %d instead of %d, %v", during, m.Name, p.Revision, m.Revision, err)
+			}
 		}
 	}
 }

@@ -112,6 +112,10 @@ func (p Point) Warnings() (all []string) {
 		all = append(all, fmt.Sprintf("The users or authentication may differ from those at the target, because they changed between two snapshots. "+
 			"The result has the users and roles of snapshot %s, with authentication %s.", p.Base.Name, state))
 	}
+	if !p.namesakeUntil.IsZero() {
+		all = append(all, fmt.Sprintf("The prefix has later data, up to %s, of another cluster with this name and another identity. "+
+			"If that cluster has replaced this one, use its identity instead.", stamp(p.namesakeUntil)))
+	}
 	if p.clockSetBack > 0 {
 		all = append(all, fmt.Sprintf("The manager's clock was later set back by %s. If it was already ahead at the target, the result is that much older than the target.",
 			p.clockSetBack.Round(time.Second)))

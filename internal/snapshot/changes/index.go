@@ -56,6 +56,8 @@ type Index struct {
 	snapshots []*candidate
 	recorded  Recorded
 	rejected  []Problem
+	// namesakeUntil is the time of the newest object of another cluster that has the owner's name and another key.
+	namesakeUntil time.Time
 	// uid is that of Owner. omitted and earlier are those of the listing.
 	uid     string
 	omitted int
@@ -91,7 +93,7 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 	if l.isOfEarlierEtcd(owner, recorded) {
 		recorded = Recorded{}
 	}
-	x := &Index{recorded: recorded, rejected: l.Rejected, uid: owner.uid(), omitted: l.omitted, earlier: l.earlier}
+	x := &Index{recorded: recorded, uid: owner.uid(), omitted: l.omitted, earlier: l.earlier}
 	for _, m := range l.Snapshots {
 		eligible := m.Kind().IsTaken() && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
 		x.snapshots = append(x.snapshots, &candidate{&m, sourceOf(&m), revisionOf(&m), eligible})
@@ -126,6 +128,7 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 			break
 		}
 	}
+	x.rejected, x.namesakeUntil = x.judgeClaims(l)
 	return x
 }
 

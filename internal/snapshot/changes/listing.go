@@ -82,11 +82,16 @@ type Listing struct {
 	omitted int
 	// earlier describes the segments of other Etcds of the same name.
 	earlier map[sourceID]extent
+	// claims describes the further rejected objects, which may be those of another cluster with the owner's name.
+	claims map[sourceID]claim
 }
 
 func (l *Listing) reject(at time.Time, name string, why error) {
-	l.Rejected = append(l.Rejected, Problem{at, fmt.Sprintf("object %q is ignored because %v", name, why)})
-	l.Rejected = newestProblems(l.Rejected)
+	l.Rejected = newestProblems(append(l.Rejected, ignored(at, name, why)))
+}
+
+func ignored(at time.Time, name string, why error) Problem {
+	return Problem{at, fmt.Sprintf("object %q is ignored because %v", name, why)}
 }
 
 // add takes in the next segment. A full listing makes room for it: it drops the previous segment if that is
@@ -170,7 +175,7 @@ func (a Archive) listSegments(ctx context.Context, t *turn, isDispensable func(S
 				l.addEarlier(s)
 			}
 		case invalid != nil:
-			l.reject(s.Until, object.Name, invalid)
+			l.rejectClaim(s.source, s.Until, object.Name, invalid)
 		default:
 			l.add(s, isDispensable)
 		}
@@ -237,9 +242,11 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 		sizes[object.Name] = object.Size
 	}
 	for _, name := range slices.Sorted(maps.Keys(found.Descriptions)) {
+		at, _ := snapshot.ParseName(name)
 		switch d := found.Descriptions[name]; {
+		case d.ClaimedUID != "":
+			l.rejectClaim(Source{d.ClaimedUID, d.ClaimedClusterID}.id(), at, name, d.Doubt)
 		case errors.Is(d.Doubt, snapshot.ErrUnproved):
-			at, _ := snapshot.ParseName(name)
 			l.reject(at, name, d.Doubt)
 		case !d.IsTrusted():
 		case sizes[name] == d.Meta.Size:

@@ -165,15 +165,18 @@ func (a Archive) readMeta(ctx context.Context, name string) ([]byte, error) {
 // checkMerged fails with snapshot.ErrDamaged if the merge has to be done.
 func (a Archive) checkMerged(ctx context.Context, r Parts, data []byte) (snapshot.Meta, error) {
 	unmerged := fmt.Errorf("%w: %s does not match its metadata after the merge", snapshot.ErrDamaged, r.Name)
-	if a.Key.CheckMeta(data, r.Name) != nil {
-		return snapshot.Meta{}, unmerged
-	}
 	m, err := snapshot.DecodeMeta(data)
-	if err != nil {
+	isAnother := err == nil && (m.UndoOf != r.UndoOf || revisionOf(&m) != r.Revision || sourceOf(&m) != sourceOf(&r.Base))
+	switch {
+	case errors.Is(err, snapshot.ErrNewerMeta):
 		return snapshot.Meta{}, err
-	}
-	if m.UndoOf != r.UndoOf || revisionOf(&m) != r.Revision || sourceOf(&m) != sourceOf(&r.Base) {
-		return snapshot.Meta{}, fmt.Errorf("cannot merge the parts of %s: another snapshot of that name %w; move it and its metadata out of the store", r.Name, store.ErrExists)
+	case isAnother: // It may be another cluster's, whose signature this key cannot check.
+		return snapshot.Meta{}, fmt.Errorf("cannot merge the parts of %s: another snapshot of that name %w; "+
+			"move it and its metadata out of the store", r.Name, store.ErrExists)
+	case a.Key.CheckMeta(data, r.Name) != nil:
+		return snapshot.Meta{}, unmerged
+	case err != nil:
+		return snapshot.Meta{}, err
 	}
 	sum := sha256.New()
 	object, _, err := a.Store.Get(ctx, r.Name)

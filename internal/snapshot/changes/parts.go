@@ -131,7 +131,7 @@ func (a Archive) WriteParts(ctx context.Context, r Parts) (_ Parts, err error) {
 	if _, err := a.point(r); err != nil {
 		return Parts{}, err
 	}
-	if r.Time, err = a.FreeSecond(ctx, latest(r.Time, r.Base.Time).UTC().Truncate(time.Second), time.Second); err != nil {
+	if r.Time, err = stored.FreeSecond(ctx, a.Store, latest(r.Time, r.Base.Time).UTC().Truncate(time.Second), time.Second); err != nil {
 		return Parts{}, err
 	}
 	r.Schema, r.Name, r.Recipients, r.Signature = partsSchema, snapshot.SnapshotName(r.Time), a.Key.OtherRecipients(), ""
@@ -146,14 +146,22 @@ func (a Archive) WriteParts(ctx context.Context, r Parts) (_ Parts, err error) {
 		err = fmt.Errorf("%d segments and %d leases are too many", len(r.Segments), len(r.Leases))
 	}
 	if err == nil {
-		_, err = a.Store.Put(ctx, snapshot.PartsName(r.Name), bytes.NewReader(data))
+		_, err = store.PutNew(ctx, a.Store, snapshot.PartsName(r.Name), bytes.NewReader(data))
 	}
 	if err != nil {
 		return Parts{}, fmt.Errorf("write the record of snapshot %s: %w", r.Name, err)
 	}
 	written, err := a.ReadParts(ctx, r.Name)
-	if err == nil && written.Signature != r.Signature {
+	if errors.Is(err, snapshot.ErrUnproved) || err == nil && written.Signature != r.Signature {
 		err = fmt.Errorf("snapshot %s %w, because another one was begun in the same second", r.Name, store.ErrExists)
+	}
+	if err != nil {
+		return Parts{}, err
+	}
+	// No condition covers two objects. The writer of a whole snapshot checks for a record after its upload, so one of the two gives way.
+	err = store.CheckAbsent(ctx, a.Store, r.Name)
+	if errors.Is(err, store.ErrExists) {
+		err = errors.Join(err, a.DeleteRecord(ctx, r))
 	}
 	return written, err
 }

@@ -145,8 +145,8 @@ func TestNameOfPartsIsTaken(t *testing.T) {
 	if next, err := w.WriteParts(ctx, r); err != nil || !next.Time.Equal(r.Time.Add(time.Second)) {
 		t.Errorf("got %s and %v", next.Name, err)
 	}
-	if _, err := w.store(10); !errors.Is(err, store.ErrExists) {
-		t.Errorf("another snapshot of the name: %v", err)
+	if m := w.take(10); m.Name != snapshot.SnapshotName(r.Time.Add(2*time.Second)) {
+		t.Errorf("another snapshot of that second is named %s", m.Name)
 	}
 	w.describe(10)
 	if _, err := w.Merge(ctx, r, atNoon); !errors.Is(err, store.ErrExists) || string(w.get(r.Name)) != "x" {

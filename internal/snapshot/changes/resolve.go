@@ -30,6 +30,8 @@ type Point struct {
 	overlaps []Segment
 	// clockSetBack is how far the manager's clock was set back after a target time.
 	clockSetBack time.Duration
+	// namesakeUntil is set if latest has ignored another cluster's objects up to this later time.
+	namesakeUntil time.Time
 	// isIntermediate is set if a further round of the replay follows.
 	isIntermediate bool
 }
@@ -329,6 +331,9 @@ func (f search) latest() (Point, error) {
 		if problem.Time.After(p.Time) {
 			return Point{}, f.refuse("a later state may exist: %s", problem.Message)
 		}
+	}
+	if f.namesakeUntil.After(p.Time) {
+		p.namesakeUntil = f.namesakeUntil
 	}
 	return p, nil
 }

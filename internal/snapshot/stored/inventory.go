@@ -89,6 +89,8 @@ type Description struct {
 	IsForeign bool
 	// Doubt is why the metadata is not trusted. It wraps snapshot.ErrUnproved or snapshot.ErrMeta.
 	Doubt error
+	// ClaimedUID and ClaimedClusterID are the source that untrusted metadata names, if it also names another key.
+	ClaimedUID, ClaimedClusterID string
 	// Meta is set if the metadata is trusted, and Sum is its SHA-256 if it is not signed.
 	Meta snapshot.Meta
 	Sum  string
@@ -193,6 +195,9 @@ func (r Reader) Judge(data []byte, name string, signedBefore bool) Description {
 	switch {
 	case err != nil && m.IsImported(): // Only its signature ties an import to a cluster.
 		return Description{IsForeign: true}
+	case errors.Is(err, snapshot.ErrSignature) && !slices.Contains(r.Key.Fingerprints(), m.KeyFingerprint):
+		weight = int64(len(m.EtcdUID) + len(m.EtcdClusterID))
+		return Description{Doubt: err, ClaimedUID: m.EtcdUID, ClaimedClusterID: m.EtcdClusterID, weight: weight}
 	case err != nil:
 		return Description{Doubt: err}
 	case m.Signature == "":

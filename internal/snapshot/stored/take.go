@@ -40,7 +40,7 @@ type Taking struct {
 	// WithoutQuorum has a snapshot be taken too where etcd has no quorum: of the member that
 	// is the furthest.
 	WithoutQuorum bool
-	// MayReplace, if it is set, takes the place of the check that the name is unused. It is called at the end
+	// MayReplace, if it is set, lets StoreFile keep a name that is in use, and replace its objects. It is called at the end
 	// of the upload, and abandons that with an error.
 	MayReplace func(context.Context) error
 	// Origin, if it is set, identifies what the snapshot was built from. If the store refuses to overwrite the object
@@ -50,7 +50,7 @@ type Taking struct {
 
 // Take stores a snapshot of the first source whose snapshot is shown to be of now, reads it
 // back and opens it, and says so beside it last of all. meta is what is known before: its
-// name, its time, and whose it is.
+// name, its time, and whose it is. The result has a later name if another writer has taken that one.
 func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (snapshot.Meta, error) {
 	var standings map[string]Standing
 	if t.WithoutQuorum {
@@ -80,11 +80,7 @@ func (t Taking) fresh(ctx context.Context, meta snapshot.Meta, s Source, quorum 
 		meta.EtcdClusterID = string(etcd.FormatID(quorum.ClusterID))
 	}
 	meta.Quorum = &snapshot.Quorum{Answered: true, Revision: quorum.Revision}
-	meta, err := t.transfer(ctx, meta, s, func(found snapshot.Meta) error { return quorum.doubt(found, lastOf(t.Earlier, found.EtcdClusterID)) })
-	if err != nil {
-		return meta, err
-	}
-	return t.describe(ctx, meta)
+	return t.transfer(ctx, meta, s, func(found snapshot.Meta) error { return quorum.doubt(found, lastOf(t.Earlier, found.EtcdClusterID)) })
 }
 
 // lone stores the snapshot of a member without a quorum.
@@ -95,17 +91,16 @@ func (t Taking) lone(ctx context.Context, meta snapshot.Meta, s Source) (snapsho
 
 // store uploads and verifies a snapshot without asking whether it is current.
 func (t Taking) store(ctx context.Context, meta snapshot.Meta, s Source) (snapshot.Meta, error) {
-	meta, err := t.transfer(ctx, meta, s, nil)
-	if err != nil {
-		return meta, err
-	}
-	return t.describe(ctx, meta)
+	return t.transfer(ctx, meta, s, nil)
 }
+
+// acceptFunc fails if an inspected snapshot must not be stored.
+type acceptFunc func(snapshot.Meta) error
 
 // transfer stores and verifies a source's snapshot, and adds what it contains to meta. The snapshot goes to
 // the local disk first, because etcd's database grows for as long as a snapshot is being read. The worker inspects
 // that file during the upload, so the download only has to show that the store returns the same bytes.
-func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source, accept func(snapshot.Meta) error) (_ snapshot.Meta, err error) {
+func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source, accept acceptFunc) (_ snapshot.Meta, err error) {
 	path, erase, err := snapshot.Spill(ctx, t.Scratch, s.size, func(w io.Writer) error { return s.copyTo(ctx, w) })
 	if err != nil {
 		return meta, err
@@ -117,21 +112,34 @@ func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source, acce
 			return meta, err
 		}
 	}
-	return t.transferFile(ctx, meta, path, accept)
+	return t.storeUnderFreeName(ctx, meta, path, accept)
 }
 
 // StoreFile stores and verifies a snapshot that is in scratch space already, and then its metadata.
 func (t Taking) StoreFile(ctx context.Context, meta snapshot.Meta, path string) (snapshot.Meta, error) {
-	meta, err := t.transferFile(ctx, meta, path, nil)
+	if t.MayReplace == nil {
+		return t.storeUnderFreeName(ctx, meta, path, nil)
+	}
+	replace := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+		return t.Store.Put(ctx, name, store.CheckAtEnd(r, func() error { return t.MayReplace(ctx) }))
+	}
+	meta, err := t.transferFile(ctx, replace, meta, path, nil)
 	if err != nil {
 		return meta, err
 	}
-	return t.describe(ctx, meta)
+	data, err := meta.Sign(t.Key)
+	if err != nil {
+		return meta, err
+	}
+	if _, err := t.Store.Put(ctx, snapshot.MetaName(meta.Name), bytes.NewReader(data)); err != nil {
+		return meta, err
+	}
+	return snapshot.DecodeMeta(data)
 }
 
 // transferFile completes the upload only after the inspection and accept, which may be nil. A store that
-// overwrites nothing would otherwise refuse the next member's snapshot, which has the same name.
-func (t Taking) transferFile(ctx context.Context, meta snapshot.Meta, path string, accept func(snapshot.Meta) error) (snapshot.Meta, error) {
+// deletes nothing would otherwise keep the rejected snapshot.
+func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Meta, path string, accept acceptFunc) (snapshot.Meta, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var found snapshot.Inspection
 	var inspection errgroup.Group
@@ -156,12 +164,13 @@ func (t Taking) transferFile(ctx context.Context, meta snapshot.Meta, path strin
 		key = key.Stamping(t.Origin, found.Sum)
 	}
 	var rejected error
-	sealed, err := upload(ctx, checkedPutter{t.Store, func() error {
-		if rejected = inspection.Wait(); rejected != nil {
+	putInspected := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+		return put(ctx, name, store.CheckAtEnd(r, func() error {
+			rejected = inspection.Wait()
 			return rejected
-		}
-		return t.checkUnused(ctx, meta.Name)
-	}}, key, meta.Name, path)
+		}))
+	}
+	sealed, err := upload(ctx, putFunc(putInspected), key, meta.Name, path)
 	switch {
 	case t.Origin != "" && errors.Is(err, store.ErrImmutable):
 		var unusable error
@@ -198,64 +207,11 @@ func withInspection(meta snapshot.Meta, found snapshot.Inspection) snapshot.Meta
 	return meta
 }
 
-// describe stores a snapshot's metadata, which makes it complete, and returns that with its signature.
-func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta, error) {
-	data, err := meta.Sign(t.Key)
-	if err != nil {
-		return meta, err
-	}
-	if t.MayReplace == nil {
-		if err := t.checkUnused(ctx, meta.Name); err != nil {
-			return meta, err
-		}
-	}
-	if _, err := t.Store.Put(ctx, snapshot.MetaName(meta.Name), bytes.NewReader(data)); err != nil {
-		return meta, err
-	}
-	return snapshot.DecodeMeta(data)
-}
+// putFunc is a function as a Putter.
+type putFunc func(ctx context.Context, name string, r io.Reader) (store.Info, error)
 
-// checkUnused fails if another writer has completed a snapshot of this name. No listing shows an upload, so a
-// backup, an import and a derived snapshot can all choose the same second. What is not signed is overwritten.
-func (t Taking) checkUnused(ctx context.Context, name string) error {
-	if t.MayReplace != nil {
-		return t.MayReplace(ctx)
-	}
-	for _, beside := range []struct {
-		name  string
-		check func([]byte, string) error
-	}{{snapshot.PartsName(name), t.Key.CheckParts}, {snapshot.MetaName(name), t.Key.CheckMeta}} {
-		object, _, err := t.Store.Get(ctx, beside.name)
-		if errors.Is(err, store.ErrNotFound) {
-			continue
-		} else if err != nil {
-			return err
-		}
-		data, err := io.ReadAll(io.LimitReader(object, store.MaxSmall))
-		_ = object.Close() // It is only read.
-		if err != nil {
-			return err
-		}
-		if beside.check(data, name) == nil {
-			return fmt.Errorf("snapshot %s %w, because another one was begun in the same second; try again", name, store.ErrExists)
-		}
-	}
-	return nil
-}
-
-// lastly is an empty reader that fails if its function does.
-type lastly func() error
-
-func (check lastly) Read([]byte) (int, error) { return 0, cmp.Or(check(), io.EOF) }
-
-// checkedPutter runs a check at the end of the content, which is the last moment at which an upload can be abandoned.
-type checkedPutter struct {
-	to    Putter
-	check lastly
-}
-
-func (p checkedPutter) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
-	return p.to.Put(ctx, name, io.MultiReader(r, p.check))
+func (put putFunc) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return put(ctx, name, r)
 }
 
 func upload(ctx context.Context, to Putter, key *snapshot.Key, name, path string) (snapshot.Sealed, error) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -20,6 +21,7 @@ func Contract(t *testing.T, open func(*testing.T) store.Store) {
 		{"conditions hold", probes},
 		{"of ten that create one wins", racesToCreate},
 		{"of ten that replace one wins", racesToReplace},
+		{"of two that upload one wins", racesToUpload},
 	})
 }
 
@@ -42,6 +44,7 @@ func run(t *testing.T, open func(*testing.T) store.Store, more []testCase) {
 	for _, c := range append([]testCase{
 		{"an object that is absent", absent},
 		{"what is put can be read", puts},
+		{"a new object replaces none", putsNew},
 		{"what breaks off leaves nothing", breaksOff},
 		{"one that is created is not created again", creates},
 		{"one that has changed is not replaced", replaces},
@@ -87,6 +90,22 @@ func puts(t *testing.T, s store.Store) {
 		read, err := io.ReadAll(r)
 		if err := errors.Join(err, r.Close()); err != nil || !bytes.Equal(read, content) {
 			t.Errorf("read %d of %d bytes: %v", len(read), size, err)
+		}
+	}
+}
+
+// uploadSizes are sent in one request, and in parts.
+var uploadSizes = []int{1, 8<<20 + 1}
+
+func putsNew(t *testing.T, s store.Store) {
+	for _, size := range uploadSizes {
+		name, content := strconv.Itoa(size), pattern(size)
+		_, err := store.PutNew(t.Context(), s, name, bytes.NewReader(content))
+		want(t, "put to a free name", err, nil)
+		_, err = store.PutNew(t.Context(), s, name, strings.NewReader("another"))
+		want(t, "put to a name in use", err, store.ErrExists)
+		if read(t, s, name) != string(content) {
+			t.Errorf("the object of %d bytes has changed", size)
 		}
 	}
 }

@@ -3,10 +3,13 @@ package storetest
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -36,6 +39,30 @@ func racesToReplace(t *testing.T, s store.Store) {
 			return err
 		})
 		_, v, err = store.ReadSmall(t.Context(), s, "race")
+	}
+}
+
+// racesToUpload ends two uploads at the same moment, so that both usually pass the check before their last request.
+func racesToUpload(t *testing.T, s store.Store) {
+	for _, size := range uploadSizes {
+		name := fmt.Sprint("upload-", size)
+		contents := []string{strings.Repeat("a", size), strings.Repeat("b", size)}
+		var sending sync.WaitGroup
+		sending.Add(len(contents))
+		errs := parallel.Map(contents, func(content string) error {
+			done := sync.OnceFunc(sending.Done)
+			defer done()
+			_, err := store.PutNew(t.Context(), s, name, store.CheckAtEnd(strings.NewReader(content), func() error {
+				done()
+				sending.Wait()
+				return nil
+			}))
+			return err
+		})
+		winner := slices.Index(contents, read(t, s, name))
+		if winner < 0 || errs[winner] != nil || !errors.Is(errs[1-winner], store.ErrExists) {
+			t.Errorf("the store has the %d bytes of writer %d, and the results are %v", size, winner, errs)
+		}
 	}
 }
 
