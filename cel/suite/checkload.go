@@ -163,7 +163,7 @@ func (c *checker) addJudges(folders []*Folder, subjects []*subject) {
 		}
 	}
 	for _, f := range folders {
-		if err := c.addCatalogue(f, false); err != nil {
+		if err := c.addCatalogue(f); err != nil {
 			c.problems(f.Dir, err)
 		}
 	}

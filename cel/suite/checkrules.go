@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -15,16 +16,49 @@ import (
 	"github.com/quorate/quorate/cel/rules"
 )
 
-func (c *checker) addBuiltInRules() error {
+// builtInRules are shared, and must not be modified.
+var builtInRules = sync.OnceValues(func() (compiledRules, error) {
 	catalogue, err := cel.Load(rules.FS, ".")
 	if err != nil {
-		return err
+		return compiledRules{}, err
 	}
 	crds, err := quorateCRDs()
 	if err != nil {
+		return compiledRules{}, err
+	}
+	return compileRules(&Folder{Catalogue: catalogue, CRDs: crds})
+})
+
+// compiledRules are a folder's rules, ready to judge any object.
+type compiledRules struct {
+	catalogue *cel.Catalogue
+	engine    *cel.Engine
+	reads     map[*cel.Rule]reads
+}
+
+func compileRules(f *Folder) (compiledRules, error) {
+	engine, err := cel.New(f.Catalogue, f.CRDs)
+	if err == nil {
+		engine, err = wholeEngine(f, engine)
+	}
+	if err != nil {
+		return compiledRules{}, err
+	}
+	compiled := compiledRules{catalogue: f.Catalogue, engine: engine, reads: map[*cel.Rule]reads{}}
+	for _, rule := range f.Catalogue.Rules {
+		compiled.reads[rule] = readsOf(rule.Expression)
+	}
+	return compiled, nil
+}
+
+func (c *checker) addBuiltInRules() error {
+	compiled, err := builtInRules()
+	if err != nil {
 		return err
 	}
-	return c.addCatalogue(&Folder{Catalogue: catalogue, CRDs: crds}, true)
+	j := &catalogueJudge{checker: c, compiledRules: compiled, isBuiltIn: true}
+	c.judges = append(c.judges, j.judge)
+	return nil
 }
 
 // covers reports whether a rule is for the request's resource and operation.
@@ -45,31 +79,23 @@ func hasLabels(object map[string]any, wanted map[string]string) bool {
 }
 
 // addCatalogue judges a folder's rule files. judgeByCRD has the other validations of its CRDs.
-func (c *checker) addCatalogue(f *Folder, isBuiltIn bool) error {
+func (c *checker) addCatalogue(f *Folder) error {
 	if !f.hasRuleFiles() {
 		return nil
 	}
-	engine, err := cel.New(f.Catalogue, f.CRDs)
-	if err == nil {
-		engine, err = wholeEngine(f, engine)
-	}
+	compiled, err := compileRules(f)
 	if err != nil {
 		return err
 	}
-	j := &catalogueJudge{checker: c, catalogue: f.Catalogue, engine: engine, isBuiltIn: isBuiltIn, reads: map[*cel.Rule]reads{}}
-	for _, rule := range f.Catalogue.Rules {
-		j.reads[rule] = readsOf(rule.Expression)
-	}
+	j := &catalogueJudge{checker: c, compiledRules: compiled}
 	c.judges = append(c.judges, j.judge)
 	return nil
 }
 
 type catalogueJudge struct {
 	*checker
-	catalogue *cel.Catalogue
-	engine    *cel.Engine
+	compiledRules
 	isBuiltIn bool
-	reads     map[*cel.Rule]reads
 }
 
 func (j *catalogueJudge) judge(ctx context.Context, s *subject) cel.Verdict {

@@ -5,6 +5,7 @@ package apply
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -78,17 +79,17 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 			return false, fmt.Errorf("%s: %w", what, err)
 		}
 	}
-	body, err := toApplyBody(wanted)
-	if err != nil {
-		return false, fmt.Errorf("convert %s: %w", what, err)
-	}
-	content, err := body.MarshalJSON()
+	content, err := json.Marshal(wanted) // Most calls end at this hash, and the conversion below costs several times as much.
 	if err != nil {
 		return false, fmt.Errorf("encode %s: %w", what, err)
 	}
 	hash, before := fmt.Sprintf("%x ", sha256.Sum256(content)), current.GetResourceVersion()
 	if before != "" && a.Memory[what] == hash+before {
 		return false, nil
+	}
+	body, err := toApplyBody(wanted)
+	if err != nil {
+		return false, fmt.Errorf("convert %s: %w", what, err)
 	}
 	if a.State.Set != nil && movesSidecar(a.State.Set, wanted) { // The cached one is trimmed.
 		if err := a.takeOverTemplate(ctx, client.ObjectKeyFromObject(wanted)); err != nil {

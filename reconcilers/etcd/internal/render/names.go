@@ -5,8 +5,8 @@ package render
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -89,7 +89,7 @@ func (n Names) serviceAccount() string {
 }
 
 // Pod returns the name of a pod, which is also the name of its member.
-func (n Names) Pod(ordinal int) string { return fmt.Sprintf("%s-%d", n.Etcd.Name, ordinal) }
+func (n Names) Pod(ordinal int) string { return n.Etcd.Name + "-" + strconv.Itoa(ordinal) }
 
 // PVC returns the name of a member's data PVC.
 func (n Names) PVC(ordinal int) string { return DataVolume + "-" + n.Pod(ordinal) }
@@ -170,14 +170,14 @@ func (n Names) peerScheme() string   { return scheme(n.Settings().PeerTLS != nil
 
 // Host returns the DNS name of a pod.
 func (n Names) Host(pod string) string {
-	return fmt.Sprintf("%s.%s.%s.svc", pod, n.PeerService(), n.Etcd.Namespace)
+	return pod + "." + n.PeerService() + "." + n.Etcd.Namespace + ".svc"
 }
 
 // ServiceHost returns the DNS name of the client Service.
 func (n Names) ServiceHost() string { return n.ClientService() + "." + n.Etcd.Namespace + ".svc" }
 
 func urlOf(scheme, host string, port int32) string {
-	return fmt.Sprintf("%s://%s:%d", scheme, host, port)
+	return scheme + "://" + host + ":" + strconv.Itoa(int(port))
 }
 
 // PeerURL returns the peer URL of the member in a pod.
@@ -195,10 +195,15 @@ func (n Names) ServiceURL() string { return urlOf(n.clientScheme(), n.ServiceHos
 func (n Names) Slots(size int) []guard.Own {
 	out := make([]guard.Own, size)
 	for i := range out {
-		name := n.Pod(i)
-		out[i] = guard.Own{Ordinal: i, Name: name, PeerURLs: []string{n.PeerURL(name)}}
+		out[i] = n.Slot(i)
 	}
 	return out
+}
+
+// Slot returns the name and the peer URL that a member with this ordinal has.
+func (n Names) Slot(ordinal int) guard.Own {
+	name := n.Pod(ordinal)
+	return guard.Own{Ordinal: ordinal, Name: name, PeerURLs: []string{n.PeerURL(name)}}
 }
 
 // InitialMembers returns the members that form a new cluster of this size.
