@@ -19,7 +19,7 @@ export GOTOOLCHAIN := $(shell awk '$$1 == "toolchain" { print $$2 }' go.mod)
 
 # The compiler, the linter and tests with small heaps take a third less time when they
 # collect garbage this rarely. Servers take more, so the end-to-end tests do without.
-build image release generate verify test-unit test-parity test-policy test-fuzz: export GOGC := 400
+build image release generate verify test-unit test-parity test-rules test-policy test-fuzz: export GOGC := 400
 
 # The version that bin/quorate reports: the same commit gives the same bytes.
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
@@ -50,11 +50,42 @@ CONDITION := manifests/chart/files/condition.cel
 REFERENCE := $(patsubst %,docs/reference/%.md,api cli metrics rules)
 GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy manifests/components $(CONDITION) $(REFERENCE)
 
-##@ Demos (a demo fails if a result is not as expected)
+##@ Start here
 
 .PHONY: demo
 demo: control-plane ## Show admission refusals on a real API server, then scale a real etcd cluster
 	@$(call demo,demo)
+
+.PHONY: test
+test: tools test-rules ## Run go test -short ./..., the rules' cases, and admission and a scale-in at a real API server
+	@$(RUN_TESTS) quick
+
+.PHONY: build
+build: ## Build bin/quorate, bin/quorate-guard and bin/quorate-guard-reader (static, reproducible)
+	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/quorate ./cmd/quorate
+	go build -ldflags '-s -w' -o bin/ ./cmd/quorate-guard ./cmd/quorate-guard-reader
+	@ln -sf quorate bin/kubectl-quorate
+
+.PHONY: generate
+generate: ## Generate deep copy functions, CRDs, policies and the reference pages, and render the chart into manifests/
+	@mkdir -p $(OUT)/api/v1alpha1 $(OUT)/docs/reference
+	@rm -rf $(OUT)/bin/crd-base
+	go tool controller-gen object paths=./api/v1alpha1 output:object:dir=$(OUT)/api/v1alpha1
+	go tool controller-gen crd paths=./api/v1alpha1 output:crd:dir=$(OUT)/bin/crd-base
+	go run ./cmd/quorate policy generate --crds $(OUT)/bin/crd-base --crd-out $(OUT)/manifests/crd --vap-out $(OUT)/manifests/policy \
+		--condition-out $(OUT)/$(CONDITION) ./cel/rules
+	go run ./cmd/quorate policy generate --vap-out $(OUT)/manifests/components ./cel/rules/components
+	manifests/render.sh $(OUT)
+	go -C test/tools/crd-ref-docs tool crd-ref-docs --log-level error --renderer markdown --source-path '$(CURDIR)/api/v1alpha1' \
+		--templates-dir templates --output-path '$(abspath $(OUT))/docs/reference/api.md'
+	@# crd-ref-docs links the underlying type of a map to a heading that does not exist.
+	perl -pi -e 's/\[map\[string\](\w+)\]\(#map\[string\]/map of [$$1](#/' $(OUT)/docs/reference/api.md
+	go test ./cmd/quorate -run '^TestReference$$' -reference-dir '$(abspath $(OUT))/docs/reference'
+
+.PHONY: verify
+verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows verify-api ## Check generated files, formatting, modules, vet, lint, workflows and Go API compatibility
+
+##@ More demos (a demo fails if a result is not as expected)
 
 .PHONY: demo-talos
 demo-talos: control-plane ## Replace a control plane node of a simulated Talos cluster with real etcd members
@@ -77,12 +108,6 @@ up: control-plane ## Run a local cluster with Quorate until interrupted, and pri
 	@$(call demo,up)
 
 ##@ Build
-
-.PHONY: build
-build: ## Build bin/quorate, bin/quorate-guard and bin/quorate-guard-reader (static, reproducible)
-	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/quorate ./cmd/quorate
-	go build -ldflags '-s -w' -o bin/ ./cmd/quorate-guard ./cmd/quorate-guard-reader
-	@ln -sf quorate bin/kubectl-quorate
 
 .PHONY: tools
 tools: control-plane ## Install the test tools: a control plane, etcd 3.5 to 3.7, an object store and Helm
@@ -113,22 +138,6 @@ image: ## Build the image and the manifests for this machine's architecture into
 release: ## Build all release artifacts into bin/release: images, CLI archives, chart, krew manifest and checksums
 	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release' --platforms '$(PLATFORMS)'
 
-.PHONY: generate
-generate: ## Generate deep copy functions, CRDs, policies and the reference pages, and render the chart into manifests/
-	@mkdir -p $(OUT)/api/v1alpha1 $(OUT)/docs/reference
-	@rm -rf $(OUT)/bin/crd-base
-	go tool controller-gen object paths=./api/v1alpha1 output:object:dir=$(OUT)/api/v1alpha1
-	go tool controller-gen crd paths=./api/v1alpha1 output:crd:dir=$(OUT)/bin/crd-base
-	go run ./cmd/quorate policy generate --crds $(OUT)/bin/crd-base --crd-out $(OUT)/manifests/crd --vap-out $(OUT)/manifests/policy \
-		--condition-out $(OUT)/$(CONDITION) ./cel/rules
-	go run ./cmd/quorate policy generate --vap-out $(OUT)/manifests/components ./cel/rules/components
-	manifests/render.sh $(OUT)
-	go -C test/tools/crd-ref-docs tool crd-ref-docs --log-level error --renderer markdown --source-path '$(CURDIR)/api/v1alpha1' \
-		--templates-dir templates --output-path '$(abspath $(OUT))/docs/reference/api.md'
-	@# crd-ref-docs links the underlying type of a map to a heading that does not exist.
-	perl -pi -e 's/\[map\[string\](\w+)\]\(#map\[string\]/map of [$$1](#/' $(OUT)/docs/reference/api.md
-	go test ./cmd/quorate -run '^TestReference$$' -reference-dir '$(abspath $(OUT))/docs/reference'
-
 .PHONY: screenshots
 screenshots: tools ## Capture the console's pages into bin/screenshots, and update those in the docs (needs chromium and npm)
 	@mkdir -p bin/screenshots docs/operate/console
@@ -138,18 +147,14 @@ screenshots: tools ## Capture the console's pages into bin/screenshots, and upda
 
 ##@ Test (test/README.md explains the tiers)
 
-.PHONY: test
-test: tools test-policy ## Run the quick tier: unit, rule and admission tests, and a smoke test of each main flow (no root or browser)
-	@$(RUN_TESTS) quick
-
 .PHONY: test-ci
-test-ci: tools-nodes tools-azurite ## Run the end-to-end tests that CI runs after make test, including those on real nodes (Linux, root)
+test-ci: tools-nodes tools-azurite ## Run what CI adds to make test: slow unit tests, and end-to-end tests, also on real nodes (Linux, root)
 	@$(RUN_TESTS) ci
 
 .PHONY: test-all
 test-all test-results test-crash: export QUORATE_NODES ?= require
 test-all test-results test-crash: export QUORATE_BROWSER ?= require
-test-all: tools ## Run every slice that has not passed yet, which takes hours; SLICE='N M' or SLICE=PartOfName runs those slices
+test-all: tools ## Run every slice that has not passed yet, which takes hours; SLICE='NAME NAME' or SLICE=PartOfName runs those slices
 	@$(RUN_TESTS) all $(SLICE)
 
 .PHONY: test-results
@@ -174,13 +179,19 @@ test-suite: tools ## Run all tiers of some packages, except tests that have thei
 test-unit: ## Run the main module's unit tests, without a cluster
 	$(GO_TEST) -short -timeout 30m ./...
 
+# The end-to-end tests use the same binary, which saves a run of the linker.
+.PHONY: test-rules
+test-rules:
+	go build -o bin/world/ ./cmd/quorate
+	bin/world/quorate policy test ./cel/rules/...
+
 .PHONY: test-policy
 test-policy: build ## Run the admission rules' test cases, with coverage and mutation testing
 	bin/quorate policy test --coverage --mutate ./cel/rules/...
 
 .PHONY: test-parity
 test-parity: ## Check that the CRD rules, the webhook and the policies agree on 200,000 generated updates
-	$(GO_TEST) -timeout 30m ./cel/parity
+	PARITY_PAIRS=$${PARITY_PAIRS:-200000} $(GO_TEST) -timeout 30m ./cel/parity
 
 # Go would spend most of its time on shortening inputs that are new, not wrong.
 FUZZ := go test -run '^$$' -fuzztime $(FUZZTIME) -fuzzminimizetime 1x -fuzz
@@ -203,7 +214,7 @@ test-talos: ## Test removals, backups and restores on real Talos nodes (Linux, r
 
 .PHONY: test-upgrade
 test-upgrade: ## Test upgrades from each release, the move from kubectl to Helm, and the installation guide on real nodes
-	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 150m -run 'Upgrade|Helm|Manual' ./suites/realnodes
+	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 180m -run 'Upgrade|Helm|Manual' ./suites/realnodes
 
 # `make soak SOAK_FOR=10m QUORATE_CHAOS_SEED=1` repeats a run, and for how long.
 SOAK_FOR ?= 1h
@@ -220,7 +231,8 @@ test-oldest: ## Run the admission and smoke tests on the oldest supported Kubern
 test-newest: ## Run the same tests on the newest supported Kubernetes version, which may need to be compiled
 test-oldest test-newest: tools
 	cd test && $(GO_TEST) -count=1 -timeout 30m ./harness/cluster ./suites/admission ./suites/parity
-	@$(RUN_TESTS) quick test/suites/etcd test/suites/talosmachine test/suites/talosrestore
+	cd test && $(GO_TEST) -count=1 -timeout 30m -run '^Test(LeaderGoesLast|SelfLeave|LiveRestore)$$' \
+		./suites/etcd ./suites/talosmachine ./suites/talosrestore
 
 STORE_TARGETS := test-minio test-garage test-seaweedfs test-ceph
 STORE_TESTS   := Contract|SignedLinks|ObjectsAreLocked|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
@@ -303,9 +315,6 @@ vulnerabilities: build ## Scan the binaries against a pinned Go vulnerability da
 		echo "== $$program"; \
 		go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db "$$database" -mode binary bin/$$program; \
 	done
-
-.PHONY: verify
-verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows verify-api ## Check generated files, formatting, modules, vet, lint, workflows and Go API compatibility
 
 .PHONY: verify-generated
 # The underscore hides the folder from the ./... of tests that run meanwhile.

@@ -15,6 +15,9 @@ import (
 
 //
 func TestEngineSaysWhatTheAPIServerSays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	crd := readCRD(t, "testdata/widgets.yaml")
 	pairs := &pairs{t: t, stock: newStock(t, crd), engine: tellApart(newEngine(t, &Catalogue{Group: "example.com"}, crd)), seen: map[string]int{}}
 	g := generator{rand.New(rand.NewPCG(1, 2))}

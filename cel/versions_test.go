@@ -55,6 +55,10 @@ func TestEveryPairOfReleases(t *testing.T) {
 			if err := (guard.Running{Cluster: cluster, Members: []guard.Release{from}}).Reaches(to); !errors.Is(err, errs[want]) {
 				t.Errorf("%s to %s: the guard says %v, want %v", from, to, err, errs[want])
 			}
+			// The verdict depends only on the target's minor version.
+			if testing.Short() && j > 0 && releasesOfEtcd()[j-1].Minor == to.Minor {
+				continue
+			}
 			way := waysToWrite[(i+j)%len(waysToWrite)]
 			old, next := fmt.Sprintf(way.text, from), fmt.Sprintf(way.text, to)
 			r := etcdUpdate(map[string]any{way.field: old}, map[string]any{way.field: next}, status)

@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -50,14 +51,11 @@ func readKustomization(t *testing.T, dir string) kustomization {
 
 // strict decodes a built-in object or a CRD; an unknown or repeated field is an
 // error.
-func strict(t *testing.T) runtime.Decoder {
-	t.Helper()
+var strict = sync.OnceValues(func() (runtime.Decoder, error) {
 	s := runtime.NewScheme()
-	if err := errors.Join(scheme.AddToScheme(s), apiextensionsv1.AddToScheme(s)); err != nil {
-		t.Fatalf("make a scheme: %v", err)
-	}
-	return serializer.NewCodecFactory(s, serializer.EnableStrict).UniversalDeserializer()
-}
+	err := errors.Join(scheme.AddToScheme(s), apiextensionsv1.AddToScheme(s))
+	return serializer.NewCodecFactory(s, serializer.EnableStrict).UniversalDeserializer(), err
+})
 
 // objectsOf decodes every object of a file.
 func objectsOf(t *testing.T, file string) []runtime.Object {
@@ -66,7 +64,11 @@ func objectsOf(t *testing.T, file string) []runtime.Object {
 	if err != nil {
 		t.Fatalf("read manifest: %v", err)
 	}
-	decoder, documents := strict(t), utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(data)))
+	decoder, err := strict()
+	if err != nil {
+		t.Fatalf("make a scheme: %v", err)
+	}
+	documents := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(data)))
 	var out []runtime.Object
 	for {
 		document, err := documents.Read()
@@ -91,16 +93,30 @@ func objectsOf(t *testing.T, file string) []runtime.Object {
 func all[T runtime.Object](t *testing.T) []T {
 	t.Helper()
 	var out []T
-	for _, dir := range installed {
-		for _, file := range readKustomization(t, dir).Resources {
-			for _, object := range objectsOf(t, path.Join(dir, file)) {
-				if o, ok := object.(T); ok {
-					out = append(out, o)
-				}
-			}
+	for _, object := range installedObjects(t) {
+		if o, ok := object.(T); ok {
+			out = append(out, o.DeepCopyObject().(T))
 		}
 	}
 	return out
+}
+
+// decoded is the result of installedObjects. The tests of this package run one at a time.
+var decoded []runtime.Object
+
+func installedObjects(t *testing.T) []runtime.Object {
+	t.Helper()
+	if decoded != nil {
+		return decoded
+	}
+	var objects []runtime.Object
+	for _, dir := range installed {
+		for _, file := range readKustomization(t, dir).Resources {
+			objects = append(objects, objectsOf(t, path.Join(dir, file))...)
+		}
+	}
+	decoded = objects
+	return objects
 }
 
 // only returns the one installed object of the type.

@@ -2,6 +2,7 @@ package manifests
 
 import (
 	"context"
+	"sync"
 	"testing"
 
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
@@ -75,12 +76,18 @@ func toInternal(t *testing.T, crd *apiextensionsv1.CustomResourceDefinition) *ap
 
 func mustLoad(t *testing.T) []*apiextensionsv1.CustomResourceDefinition {
 	t.Helper()
-	crds, err := LoadCRDs()
+	crds, err := loadOnce()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return crds
+	var copies []*apiextensionsv1.CustomResourceDefinition
+	for _, crd := range crds {
+		copies = append(copies, crd.DeepCopy())
+	}
+	return copies
 }
+
+var loadOnce = sync.OnceValues(LoadCRDs)
 
 func byKind(t *testing.T, kind string) *apiextensionsv1.CustomResourceDefinition {
 	t.Helper()

@@ -144,6 +144,9 @@ func oddWorld(t testing.TB) world {
 // Every value of every kind replaced by each hostile one: the product's rules,
 // their live reads and their messages answer all of it without a crash.
 func TestHostileShapes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	p := newProduct(t)
 	reviews := hostileReviews(t, everywhere)
 	if len(reviews) < 5000 {

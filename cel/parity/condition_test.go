@@ -58,6 +58,9 @@ func withMetadata(t *testing.T, r cel.Request, value any, path ...string) *cel.R
 // The API server asks the webhook about every request that it would refuse, and not about a
 // label or somebody's own annotation. Without any one of its clauses, the condition fails that.
 func TestConditionLetsNoRefusalBy(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	c, crds := product(t)
 	engine, err := cel.New(c, crds)
 	if err != nil {

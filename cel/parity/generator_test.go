@@ -70,6 +70,9 @@ func schemaValidators(t testing.TB) map[string]validation.SchemaValidator {
 // TestObjectsAreAsTheAPIServerHasThem: valid, pruned and defaulted, so that every
 // pair could reach the rules of a real server.
 func TestObjectsAreAsTheAPIServerHasThem(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	validators := schemaValidators(t)
 	g := productGenerator(t)
 	for p := range g.Pairs(sample, nil) {
@@ -97,6 +100,9 @@ func TestObjectsAreAsTheAPIServerHasThem(t *testing.T) {
 
 // TestUpdatesChangeWhatTheirSubresourceMay is about what the API server stores.
 func TestUpdatesChangeWhatTheirSubresourceMay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	seen := map[string]int{}
 	for p := range productGenerator(t).Pairs(sample, nil) {
 		r := p.Request

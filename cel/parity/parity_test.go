@@ -12,15 +12,12 @@ import (
 	"github.com/quorate/quorate/cel"
 )
 
-// pairCount is 200,000, or 20,000 with -short, unless PARITY_PAIRS asks for another number.
+// pairCount is 20,000, unless PARITY_PAIRS asks for another number, as make test-parity does.
 func pairCount(t testing.TB) int {
 	t.Helper()
 	text, ok := os.LookupEnv("PARITY_PAIRS")
-	if !ok && testing.Short() {
-		return 20_000
-	}
 	if !ok {
-		return 200_000
+		return 20_000
 	}
 	count, err := strconv.Atoi(text)
 	if err != nil || count < 1 {
@@ -41,6 +38,9 @@ func untilDeadline(t *testing.T) (context.Context, context.CancelFunc) {
 // TestLayersAgree holds the promise that the webhook says what the API server
 // says, and a policy too. Rules in one layer alone are not compared.
 func TestLayersAgree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the stock validator makes much garbage
 	ctx, cancel := untilDeadline(t)
 	defer cancel()
@@ -74,6 +74,9 @@ func TestLayersAgree(t *testing.T) {
 
 // TestPlantedDifferencesAreFound plants one mistake in one layer at a time.
 func TestPlantedDifferencesAreFound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	replaced := func(old, new string) func(*cel.Rule) {
 		return func(r *cel.Rule) {
 			if !strings.Contains(r.Expression, old) {
@@ -141,6 +144,9 @@ func untilFound(t testing.TB, l map[cel.Layer]cel.Layered, resource string) *Rep
 // TestProductRulesCompileForEachMinor holds the product's rules and CRDs against
 // every supported Kubernetes minor and its cost limits.
 func TestProductRulesCompileForEachMinor(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	if err := cel.CheckMinors(product(t)); err != nil {
 		t.Error(err)
 	}

@@ -11,6 +11,9 @@ import (
 
 // TestPairsAreVaried: each trait that rules could stumble over occurs.
 func TestPairsAreVaried(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	traits := map[string]func(r *cel.Request) bool{
 		"nothing changed":   func(r *cel.Request) bool { return reflect.DeepEqual(r.Object, r.OldObject) },
 		"members reordered": func(r *cel.Request) bool { return reordered(members(r.OldObject), members(r.Object)) },
@@ -63,6 +66,9 @@ func TestPairsAreVaried(t *testing.T) {
 // TestSentBecomesTheObject: what is sent holds what the API server prunes, and
 // becomes the new object once that is gone.
 func TestSentBecomesTheObject(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	g := productGenerator(t)
 	pruned := 0
 	for p := range g.Pairs(sample, nil) {

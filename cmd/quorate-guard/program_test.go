@@ -27,6 +27,9 @@ func TestNoKubernetes(t *testing.T) {
 const maxSize = 25 << 20
 
 func TestSize(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the program")
+	}
 	binary := filepath.Join(t.TempDir(), "quorate-guard")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -9,9 +9,6 @@ import (
 	"testing"
 )
 
-// damagedFiles is how many disks are damaged and judged in a test run.
-const damagedFiles = 12_000
-
 // What a damaged disk may be taken for, when the cluster is silent:
 //
 //   - Damage to one file while the other tells of the removal: refused, always.
@@ -64,6 +61,10 @@ func (d disks) make(t testing.TB, dir string) []string {
 
 //
 func TestDamagedDisksNeverStart(t *testing.T) {
+	damagedFiles := 12_000
+	if testing.Short() {
+		damagedFiles = 1_200
+	}
 	counts, served := map[string]int{}, newSession(t)
 	for n, d := range fuzzedDisks() {
 		r := rand.New(rand.NewPCG(1, uint64(n)))
@@ -85,7 +86,7 @@ func TestDamagedDisksNeverStart(t *testing.T) {
 			}
 		}
 	}
-	report(t, counts, served.crashes)
+	report(t, counts, damagedFiles, served.crashes)
 }
 
 // check holds the verdicts, of a silent cluster and of one that lists the member,
@@ -118,7 +119,7 @@ func outcome(v Verdict) string {
 	return fmt.Sprintf("%v, by the %s", v.Err, v.By)
 }
 
-func report(t *testing.T, counts map[string]int, crashes int) {
+func report(t *testing.T, counts map[string]int, damagedFiles, crashes int) {
 	t.Helper()
 	var lines []string
 	for what, n := range counts {

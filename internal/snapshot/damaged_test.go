@@ -75,7 +75,11 @@ func readAll(i int, k *Key, object []byte) error {
 //
 // covers: C-9
 func TestDamagedObjects(t *testing.T) {
-	const variants, seed = 10_000, 6
+	const seed = 6
+	variants := 10_000
+	if testing.Short() {
+		variants = 1_000
+	}
 	k, r := keyFor(t), rand.New(rand.NewPCG(seed, seed))
 	object, _ := sealed(t, summedOf(t, 66<<10), k)
 	kinds := map[string]int{}

@@ -108,6 +108,9 @@ func keyAndBundle(t *testing.T) *snapshot.Key {
 // Whatever somebody without the key writes beside snapshots: none of it is listed, and no good
 // snapshot is removed for it.
 func TestForgedMetadata(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const hours, unsigned, forgeries = 48, 8, 100_000
 	seed := rand.Uint64()
 	f := &forger{Rand: rand.New(rand.NewPCG(seed, 0)), good: map[string][]byte{}, key: keyAndBundle(t)}

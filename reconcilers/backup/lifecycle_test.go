@@ -36,6 +36,9 @@ func (w *safetyWorld) warns(kind, words string) {
 }
 
 func TestRefusedDeletionsDoNotPreventTheVerification(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	whileRecording(t, func(w *watchedWorld) {
 		w.broken["delete"], w.broken["remove"] = store.ErrDenied, store.ErrDenied
 		w.hours(3)

@@ -100,6 +100,9 @@ func TestStatusSaysWhenAGapEnds(t *testing.T) {
 }
 
 func TestChangesOutlastTheirCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	whileRecording(t, func(w *watchedWorld) {
 		w.hours(1)
 		w.write(2 * time.Second) // The interval has not ended.
@@ -262,6 +265,9 @@ func TestSnapshotsForARecordingAreLimited(t *testing.T) {
 }
 
 func TestOutageOfEtcdDoesNotMultiplyTheListings(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	whileRecording(t, func(w *watchedWorld) {
 		b := w.backup()
 		b.Spec.Continuous.Interval.Duration = 5 * time.Second

@@ -101,6 +101,9 @@ func TestPartsOutlastAChangeOfTheRecording(t *testing.T) {
 }
 
 func TestPartsOutlastADeathAtEveryCall(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for call, died := 1, true; died; call++ {
 		beforeRestore(t, nil, func(w *safetyWorld) {
 			w.begin(nightly.Name)

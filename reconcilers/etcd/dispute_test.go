@@ -62,6 +62,9 @@ func (l *life) wantNoWrongData() {
 }
 
 func TestCopyDoesNotOutvoteTheGoodMember(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, start := range map[string]func(*testing.T) *life{
 		"a replaced member": func(t *testing.T) *life {
 			l, _ := withWrongMajority(t)
@@ -254,6 +257,9 @@ func TestRepairAsksIfTheDataCannotBeKept(t *testing.T) {
 
 // A member that falls behind during a restart receives the leader's database.
 func TestPossiblyGoodMemberIsLeftAloneDuringADispute(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, change := range map[string]func(*life, *database){
 		"a rolling update":  func(l *life, _ *database) { l.changeTemplate() },
 		"a defragmentation": func(_ *life, d *database) { d.resize(1800<<20, 50<<20) },

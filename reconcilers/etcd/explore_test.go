@@ -126,6 +126,9 @@ func TestExploration(t *testing.T) {
 
 // TestExplorationFindsFaults exchanges one decision at a time for a wrong one.
 func TestExplorationFindsFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, tt := range map[string]struct {
 		spoil func(*decisions)
 		want  string

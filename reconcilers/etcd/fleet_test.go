@@ -185,6 +185,9 @@ func (f *fleet) wants(what string, ready, others int, image string) {
 // there, and whoever takes over; what is evicted meanwhile comes back as it was. With
 // an image that exists all heal and follow.
 func TestMissingImageCostsOnePod(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := newFleet(t, "east", "north", "west")
 	f.rounds(5)
 	f.wants("at first", 9, 0, "agent:1")

@@ -168,6 +168,9 @@ func TestIdleCompactedClusterIsCompared(t *testing.T) {
 }
 
 func TestSlowHashIsNotRepeated(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	l := settledLife(t, 3)
 	d := l.withComparedDatabase()
 	d.resize(200<<20, 200<<20)

@@ -77,11 +77,12 @@ func (s *apiStore) shape() string {
 
 // all are the objects of a kind by name, to be changed in place and put back.
 func all[T client.Object](s *apiStore) (out []T) {
-	for _, key := range slices.Sorted(maps.Keys(s.objects)) {
-		if o, ok := s.objects[key].(T); ok {
+	for _, object := range s.objects {
+		if o, ok := object.(T); ok {
 			out = append(out, o)
 		}
 	}
+	slices.SortFunc(out, func(a, b T) int { return strings.Compare(a.GetName(), b.GetName()) })
 	return out
 }
 

@@ -319,6 +319,9 @@ func live(t *testing.T, g *admission, seed uint64) (*life, string) {
 // Whatever the state of an Etcd, whichever edit, and whenever it comes: it ends in what was
 // asked, in a refusal, or in a status that names what a person has to do.
 func TestLives(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	lives, first := edits.Number(t, livesVariable, fewLives), edits.Number(t, firstLifeVariable, 1)
 	g := newGate(t)
 	failures := 0

@@ -35,6 +35,9 @@ func (l *life) wantDefragmented(members int) {
 
 // Space that each compaction frees, and that the history fills again, is not worth a defragmentation.
 func TestDefragmentationOnlyWhenItPays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	l, d := sparseLife(t, v1alpha1.Defragmentation{})
 	for range 3 {
 		for used := int64(100); used <= 200; used += 10 {
@@ -49,6 +52,9 @@ func TestDefragmentationOnlyWhenItPays(t *testing.T) {
 }
 
 func TestDefragmentationWindow(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	l, _ := sparseLife(t, v1alpha1.Defragmentation{Window: "18:00-02:00"})
 	l.passFor(2 * time.Hour)
 	l.wantDefragmented(0)
@@ -168,6 +174,9 @@ func TestNoSecondDefragmentationBesideASilentMember(t *testing.T) {
 
 // Clients stay connected to a member that defragments while it runs, and wait for it.
 func TestLargeDatabaseIsDefragmentedByARestart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, c := range map[string]struct {
 		inUse            int64
 		ignoresOptions   bool

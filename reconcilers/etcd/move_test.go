@@ -207,6 +207,9 @@ func TestMoveReportsABrokenLink(t *testing.T) {
 
 // The link breaks before each step of a deletion in turn, and for longer than the progress deadline.
 func TestMoveKeepsTheQuorumThroughADeletion(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for side, start := range map[string]func(*testing.T) move{
 		"source": func(t *testing.T) move { return newMoveSource(t, 3) },
 		"target": func(t *testing.T) move { m := newMoveTarget(t); m.run(10); return m },
@@ -280,6 +283,9 @@ func TestMoveReportsBrokenPeerPortsOfHealthyMembers(t *testing.T) {
 
 // The link breaks before each step of the move in turn.
 func TestMoveEndsDespiteABrokenLink(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for cut := range 18 {
 		m := newMoveTarget(t)
 		for step := range 35 {

@@ -193,6 +193,9 @@ func TestDamagedVolumeIsReplaced(t *testing.T) {
 }
 
 func TestRepairsAreLimited(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	l := settledLife(t, 3)
 	for range 4 {
 		l.wantReady()
@@ -215,6 +218,9 @@ func TestTwoDamagedMembersOfFiveAreReplacedInTurn(t *testing.T) {
 }
 
 func TestRepairLeavesAlone(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, c := range map[string]struct {
 		harm   func(*life)
 		status string

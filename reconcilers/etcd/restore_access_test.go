@@ -134,6 +134,9 @@ func TestCommitRecordsAuthentication(t *testing.T) {
 }
 
 func TestRestoreDisablesAuthenticationOnlyWithConsent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	withTLS := v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}}
 	const refusal = "would disable authentication"
 	for name, c := range map[string]struct {

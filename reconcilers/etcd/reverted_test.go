@@ -96,6 +96,9 @@ func (c outdatedCache) List(ctx context.Context, list client.ObjectList, options
 const releaseCommand = "quorate operation release etcd/main -n plant"
 
 func TestKubernetesRevertsAScaleOut(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	g := newGate(t)
 	for name, c := range map[string]struct {
 		from, to, wanted          int32

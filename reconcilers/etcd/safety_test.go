@@ -220,6 +220,9 @@ func TestSafetySnapshotIsRepeatedAfterWritesWerePossible(t *testing.T) {
 
 // Without a quorum, etcd cannot tell that it has accepted writes since the safety snapshot.
 func TestSafetySnapshotIsVoidOnceWritesHaveResumed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, failure := range map[string]string{"in parts": "", "whole": "Users have changed."} {
 		t.Run(name, func(t *testing.T) {
 			c := awaitingBase(t)

@@ -85,6 +85,9 @@ func TestMemberThatNeverStartedIsReplacedIfItsNodeIsGone(t *testing.T) {
 }
 
 func TestMemberThatNeverStartedIsLeftToAPerson(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for why, prevent := range map[string]func(*life){
 		"the node is only off": func(l *life) { l.addNode("lost", corev1.ConditionUnknown) },
 		"autoRepair false":     func(l *life) { l.edit(func(s *v1alpha1.EtcdSpec) { s.AutoRepair = new(false) }) },

@@ -3,6 +3,7 @@ package machine
 import (
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -24,10 +25,14 @@ const parityWorlds = 8_000
 //
 // covers: B-1
 func TestAdmissionAndReconcilerAgree(t *testing.T) {
+	worlds := parityWorlds
+	if testing.Short() {
+		worlds /= 5
+	}
 	engine := newEngine(t)
 	random := rand.New(rand.NewPCG(11, 30))
 	verdicts := map[string]int{}
-	for i := range parityWorlds {
+	for i := range worlds {
 		w := newRandomWorld(random)
 		admitted := refusalOf(admission(t, engine, w))
 		reconciled, err := w.approver(engine).refusal(t.Context())
@@ -39,9 +44,9 @@ func TestAdmissionAndReconcilerAgree(t *testing.T) {
 		}
 		verdicts[ruleOf(admitted)]++
 	}
-	t.Logf("%d worlds: %v", parityWorlds, verdicts)
+	t.Logf("%d worlds: %v", worlds, verdicts)
 	for _, rule := range []string{"", "machine-delete-below-count", "machine-delete-keeps-quorum", "machine-delete-last-control-plane", "machine-delete-wants-annotation"} {
-		if verdicts[rule] < parityWorlds/100 {
+		if verdicts[rule] < worlds/100 {
 			t.Errorf("%q had the last word in %d worlds only", rule, verdicts[rule])
 		}
 	}
@@ -56,18 +61,22 @@ func ruleOf(text string) string {
 	return strings.TrimSuffix(text[i+1:], ")")
 }
 
-func newEngine(t *testing.T) *cel.Engine {
-	t.Helper()
+var compileRules = sync.OnceValues(func() (*cel.Engine, error) {
 	catalogue, err := cel.Load(rules.FS, ".")
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	catalogue.Group = v1alpha1.Group
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	engine, err := cel.New(catalogue, crds)
+	return cel.New(catalogue, crds)
+})
+
+func newEngine(t *testing.T) *cel.Engine {
+	t.Helper()
+	engine, err := compileRules()
 	if err != nil {
 		t.Fatal(err)
 	}

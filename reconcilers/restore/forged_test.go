@@ -201,6 +201,9 @@ func (f forger) alter(marker []byte) []byte {
 // A marker leads to an act in two ways: an operation is made from it, or an operation of its
 // name takes it for its own.
 func TestForgedMarkers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := forger{world: newWorld(t), chance: rand.New(rand.NewPCG(1, 2))}
 	f.look()
 	f.ended = append(f.ended, f.copied())

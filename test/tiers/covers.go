@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Key identifies what the slice runs. Its number, name, minutes and concurrency are no part of that.
+// Key identifies what the slice runs. Its name, minutes and concurrency are no part of that.
 func (s Slice) Key() string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %v", s.Make, s.Jobs)))[:16]
 }

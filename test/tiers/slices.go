@@ -1,6 +1,8 @@
 package tiers
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"math"
@@ -26,7 +28,7 @@ type Job struct {
 
 // Slice is a part of make test-all. It has either jobs or a make target.
 type Slice struct {
-	Number  int // from 1
+	// Name is unique, has no spaces, and does not depend on which other tests exist.
 	Name    string
 	Minutes float64
 	Jobs    []Job
@@ -38,7 +40,7 @@ type Slice struct {
 }
 
 func (s Slice) String() string {
-	return fmt.Sprintf("slice %d: %s (about %.0f min)", s.Number, s.Name, math.Ceil(s.Minutes))
+	return fmt.Sprintf("slice %s (about %.0f min)", s.Name, math.Ceil(s.Minutes))
 }
 
 // job returns the job that runs these tests of the package.
@@ -50,24 +52,23 @@ func (p testPackage) job(tests []string) Job {
 	return job
 }
 
-// Jobs returns the jobs that run one tier, in the packages at dirs or in all packages. Packages
-// of the product's module that run whole share a job, because one go command loads the build
-// graph only once.
-func (p *Plan) Jobs(tier Tier, dirs ...string) []Job {
+// Jobs returns the jobs that run the quick tier, which needs -short, or the CI tier.
+func (p *Plan) Jobs(tier Tier) []Job {
 	var jobs []Job
-	whole := Job{Module: "."}
-	for _, pkg := range p.packages {
-		tests := pkg.testsIn(tier)
-		switch job := pkg.job(tests); {
-		case len(tests) == 0, len(dirs) > 0 && !slices.Contains(dirs, pkg.Path):
-		case pkg.module == "." && job.Tests == nil:
-			whole.Packages = append(whole.Packages, job.Packages...)
-		default:
-			jobs = append(jobs, job)
-		}
+	if tier == Quick {
+		jobs = append(jobs, Job{Module: productModule, Packages: []string{"./..."}})
 	}
-	if len(whole.Packages) > 0 {
-		jobs = slices.Insert(jobs, 0, whole)
+	for _, pkg := range p.packages {
+		var tests []string
+		switch {
+		case pkg.module != productModule:
+			tests = pkg.testsIn(tier)
+		case tier == CI:
+			tests = pkg.shortened
+		}
+		if len(tests) > 0 {
+			jobs = append(jobs, pkg.job(tests))
+		}
 	}
 	return jobs
 }
@@ -83,52 +84,69 @@ func (p *Plan) Suite(dir string) (Job, error) {
 	return Job{}, fmt.Errorf("%s is not a package with tests: see %s", dir, File)
 }
 
-// Slices returns the slices of make test-all, which together run every test once: the quick
+// Slices returns the slices of make test-all, which together run every test once in full: the quick
 // tier, the CI tier, and the parts of the long tier.
 func (p *Plan) Slices() []Slice {
 	all := []Slice{
-		{Name: "the quick tier", Minutes: p.config.Minutes[Quick], Make: "test"},
-		{Name: "the CI tier", Minutes: p.config.Minutes[CI], Jobs: p.Jobs(CI)},
+		{Name: string(Quick), Minutes: p.config.Minutes[Quick], Make: "test"},
+		{Name: string(CI), Minutes: p.config.Minutes[CI], Jobs: p.Jobs(CI)},
 	}
 	for _, pkg := range p.packages {
 		all = append(all, pkg.longSlices()...)
 	}
 	for _, t := range p.config.Targets {
-		all = append(all, Slice{Name: "make " + t.Make, Minutes: t.Minutes, Make: t.Make})
-	}
-	for i := range all {
-		all[i].Number = i + 1
+		all = append(all, Slice{Name: t.Make, Minutes: t.Minutes, Make: t.Make})
 	}
 	return all
 }
 
-// longSlices deals the package's long tests out in turn. Tests with similar names tend to
-// take similar times, so this spreads the slow ones.
 func (p testPackage) longSlices() []Slice {
-	tests := p.sharedLongTests()
-	parts := make([][]string, min(len(tests), int(math.Ceil(p.Minutes/sliceMinutes))))
-	for i, test := range tests {
-		parts[i%len(parts)] = append(parts[i%len(parts)], test)
+	tests, prefix := p.sharedLongTests(), strings.TrimPrefix(strings.TrimPrefix(p.Path, "test/"), "suites/")+"/"
+	parts := make([][]string, int(math.Ceil(p.Minutes/sliceMinutes)))
+	for _, test := range tests {
+		i := partOf(test, len(parts))
+		parts[i] = append(parts[i], test)
 	}
 	var all []Slice
 	for i, part := range parts {
-		name := p.Path
-		if len(parts) > 1 {
-			name += fmt.Sprintf(", part %d of %d", i+1, len(parts))
+		if len(part) > 0 {
+			minutes := p.Minutes * float64(len(part)) / float64(len(tests))
+			all = append(all, Slice{Name: fmt.Sprint(prefix, "part-", i+1), Minutes: minutes, Jobs: []Job{p.job(part)}})
 		}
-		all = append(all, Slice{Name: name, Minutes: p.Minutes / float64(len(parts)), Jobs: []Job{p.job(part)}})
 	}
 	for _, test := range slices.Sorted(maps.Keys(p.Alone)) {
-		all = append(all, Slice{Name: p.Path + ", " + test, Minutes: p.Alone[test], Jobs: []Job{p.job([]string{test})}, Parallel: p.Parallel[test]})
+		all = append(all, Slice{Name: prefix + test, Minutes: p.Alone[test], Jobs: []Job{p.job([]string{test})}, Parallel: p.Parallel[test]})
 	}
 	if s := p.Sharded; len(s.Tests) > 0 {
-		all = append(all, Slice{Name: p.Path + ", " + strings.Join(s.Tests, ", "), Minutes: s.Minutes, Jobs: []Job{p.job(s.Tests)}, Shards: s.Shards})
+		all = append(all, Slice{Name: prefix + s.Tests[0], Minutes: s.Minutes, Jobs: []Job{p.job(s.Tests)}, Shards: s.Shards})
 	}
 	return all
 }
 
-// Rotation returns the slices of the long tier that are short enough for CI to take one of
-// them in each run.
-func (p *Plan) Rotation() []Slice {
-	return slices.DeleteFunc(p.Slices()[2:], func(s Slice) bool { return s.Minutes > rotationMinutes })
+// partOf assigns a test to a part by rendezvous hashing. A new test moves no other test, and a new part takes only its own share.
+func partOf(test string, parts int) int {
+	weights := make([]uint64, parts)
+	for i := range weights {
+		sum := sha256.Sum256(fmt.Append(nil, test, "/", i))
+		weights[i] = binary.BigEndian.Uint64(sum[:])
+	}
+	return slices.Index(weights, slices.Max(weights))
+}
+
+// Rotation returns the pieces of the long tier that are short enough for CI to take one of them in each run.
+// A large part of a package takes several turns.
+func (p *Plan) Rotation() (turns []Slice) {
+	for _, s := range p.Slices()[2:] {
+		if s.Make != "" || s.Shards > 0 || len(s.Jobs[0].Tests) < 2 {
+			turns = append(turns, s)
+			continue
+		}
+		job := s.Jobs[0]
+		each := s.Minutes / float64(len(job.Tests))
+		for tests := range slices.Chunk(job.Tests, max(1, int(sliceMinutes/each))) {
+			job.Tests = tests
+			turns = append(turns, Slice{Name: s.Name, Minutes: each * float64(len(tests)), Jobs: []Job{job}})
+		}
+	}
+	return slices.DeleteFunc(turns, func(s Slice) bool { return s.Minutes > rotationMinutes })
 }

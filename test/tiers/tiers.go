@@ -1,18 +1,14 @@
 // Package tiers assigns every Go test of the repository to a tier, as tiers.yaml says, and
-// divides the tiers into numbered slices.
+// divides the tiers into named slices.
 package tiers
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"path"
-	"regexp"
 	"slices"
-	"strings"
 
 	"sigs.k8s.io/yaml"
 )
@@ -67,6 +63,8 @@ type testPackage struct {
 	rule
 	module string          // folder of its go.mod
 	tiers  map[string]Tier // by the name of the test
+	// shortened are the tests of the product's module that do less, or nothing, with -short. CI runs them in full.
+	shortened []string
 }
 
 // Plan is the tier of every test in a repository.
@@ -77,7 +75,7 @@ type Plan struct {
 }
 
 // Load reads File and the names of all tests below root. It fails if File names a test that
-// does not exist, or leaves out a package that is not in the product's module.
+// does not exist or a package of the product's module, or leaves out any other package.
 func Load(root fs.FS) (*Plan, error) {
 	content, err := fs.ReadFile(root, File)
 	if err != nil {
@@ -87,28 +85,31 @@ func Load(root fs.FS) (*Plan, error) {
 	if err := yaml.UnmarshalStrict(content, &plan.config); err != nil {
 		return nil, fmt.Errorf("%s: %w", File, err)
 	}
-	tests, pages, err := findTests(root)
+	found, err := findTests(root)
 	if err != nil {
 		return nil, fmt.Errorf("find the tests: %w", err)
 	}
-	plan.pages = pages
+	plan.pages = found.pages
 	var errs []error
 	add := func(r rule) {
-		tiers, err := r.assign(tests[r.Path])
+		tiers, err := r.assign(found.tests[r.Path])
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %s: %w", File, r.Path, err))
 		}
-		plan.packages = append(plan.packages, testPackage{r, moduleOf(root, r.Path), tiers})
-		delete(tests, r.Path)
+		plan.packages = append(plan.packages, testPackage{r, moduleOf(root, r.Path), tiers, found.shortened[r.Path]})
+		delete(found.tests, r.Path)
 	}
 	for _, r := range plan.config.Packages {
+		if moduleOf(root, r.Path) == productModule {
+			errs = append(errs, fmt.Errorf("%s: %s is in the product's module: let its slow tests check testing.Short instead", File, r.Path))
+		}
 		add(r)
 	}
-	for _, dir := range slices.Sorted(maps.Keys(tests)) {
-		if moduleOf(root, dir) != "." {
+	for _, dir := range slices.Sorted(maps.Keys(found.tests)) {
+		if moduleOf(root, dir) != productModule {
 			errs = append(errs, fmt.Errorf("%s: %s has tests but is not listed: add it, with a default tier", File, dir))
 		}
-		add(rule{Path: dir})
+		add(rule{Path: dir, CI: found.skipped[dir]})
 	}
 	return plan, errors.Join(errs...)
 }
@@ -183,46 +184,4 @@ func (p testPackage) sharedLongTests() []string {
 		_, alone := p.Alone[name]
 		return alone || slices.Contains(p.Sharded.Tests, name)
 	})
-}
-
-// testFunction matches what go test -run selects, and TestMain.
-var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)(?:[^a-z(]\w*)?)\(`)
-
-// findTests returns the names of all tests, and of the pages that they name, by folder. It reads source files, because
-// listing the tests with go test would link every test binary and start every TestMain.
-func findTests(root fs.FS) (tests, pages map[string][]string, err error) {
-	tests, pages = make(map[string][]string), make(map[string][]string)
-	err = fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		name := entry.Name()
-		if entry.IsDir() && file != "." && (name == "bin" || name == "testdata" || name[0] == '.' || name[0] == '_') {
-			return fs.SkipDir
-		}
-		if !strings.HasSuffix(name, "_test.go") {
-			return nil
-		}
-		source, err := fs.ReadFile(root, file)
-		for _, match := range testFunction.FindAllSubmatch(source, -1) {
-			if test := string(match[1]); test != "TestMain" {
-				tests[path.Dir(file)] = append(tests[path.Dir(file)], test)
-			}
-		}
-		if bytes.Contains(source, []byte(".md")) || bytes.Contains(source, []byte(allPages)) { // The regular expression is slow.
-			pages[path.Dir(file)] = append(pages[path.Dir(file)], pageName.FindAllString(string(source), -1)...)
-		}
-		return err
-	})
-	return tests, pages, err
-}
-
-// moduleOf returns the nearest folder at or above dir that has a go.mod.
-func moduleOf(root fs.FS, dir string) string {
-	for ; dir != "." && dir != "/"; dir = path.Dir(dir) {
-		if _, err := fs.Stat(root, path.Join(dir, "go.mod")); err == nil {
-			return dir
-		}
-	}
-	return "."
 }

@@ -1,6 +1,6 @@
 # The tier of every Go test. test/README.md says what each tier is for.
 #
-# A package of the product's module is quick unless it is listed here. Every other package
+# The product's module is not listed: make test runs it with -short, and CI repeats each test that checks testing.Short. Every other package
 # that has tests must be listed. Packages start in the order of this file, two at a time. Slow ones
 # go first, but the two heaviest, realnodes and etcd, stand apart so that they barely overlap.
 #
@@ -54,8 +54,10 @@ packages:
       TestManualOfLostQuorum: 8
       TestManualOfRestore: 4
       TestShortOutages: 13
+      TestTwoBackupsShareAPrefix: 8
       TestUpgradeFromFirstRelease: 18
-      TestUpgradeFromLatestRelease: 20
+      TestUpgradeFromFourthRelease: 20
+      TestUpgradeFromLatestRelease: 23
       TestUpgradeFromSecondRelease: 18
       TestUpgradeFromThirdRelease: 18
       TestUpkeepOfSpace: 6
@@ -73,23 +75,10 @@ packages:
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
 
-  - path: test/suites/admission
-    ci:
-      - TestAdmissionRule
-      - TestAnotherNamespace
-      - TestChart
-      - TestChartValues
-      - TestCommandsAcrossLayers
-      - TestDemo
-      - TestInstall
-      - TestManifestsInTheManual
-      - TestManualPassesStrictCheck
-      - TestRollingRestartAndRotation
-      - TestSamples
+  - {path: test/suites/admission, default: ci, quick: [TestScaleSubresource]}
 
   - path: test/suites/talosmachine
     default: long
-    quick: [TestSelfLeave]
     ci:
       - TestBudgetHoldsTheDrain
       - TestEndpointOfAnotherCluster
@@ -98,6 +87,7 @@ packages:
       - TestLeaveFails
       - TestQuorumNotSafeThenHealed
       - TestRemovedNodeReboots
+      - TestSelfLeave
       - TestSilentNodeIsRemovedByASurvivor
       - TestTwoDeletionsAtOnce
       - TestWorker
@@ -166,8 +156,7 @@ packages:
 
   - path: test/suites/talosrestore
     default: long
-    quick: [TestLiveRestore]
-    ci: [TestControllerOnAControlPlane]
+    ci: [TestControllerOnAControlPlane, TestLiveRestore]
     minutes: 21
     alone:
       TestContainerIsKilled: 3
@@ -183,7 +172,10 @@ packages:
       TestExternalMembersAreReplacedWithoutGap: 4
       TestExternalPasswordAndRestore: 4
       TestExternalWipeBehindManyWrites: 3
+      TestLostVolumes: 4
       TestNewSeedsOfExternalClusters: 18
+      TestSlowWatch: 2
+      TestWritesDuringRestores: 3
     sharded: {tests: [TestNewSeeds], shards: 3, minutes: 18}
 
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
@@ -198,40 +190,6 @@ packages:
     ci: [TestCopiedDisk, TestDatabaseWithoutWAL, TestPowerFailure, TestPredecessorsDisks]
     minutes: 6
 
-  - path: reconcilers/etcd
-    # Each of these takes more than three seconds.
-    ci:
-      - TestCopyDoesNotOutvoteTheGoodMember
-      - TestDefragmentationOnlyWhenItPays
-      - TestDefragmentationWindow
-      - TestExplorationFindsFaults
-      - TestKubernetesRevertsAScaleOut
-      - TestLargeDatabaseIsDefragmentedByARestart
-      - TestLives
-      - TestMemberThatNeverStartedIsLeftToAPerson
-      - TestMissingImageCostsOnePod
-      - TestMoveEndsDespiteABrokenLink
-      - TestMoveKeepsTheQuorumThroughADeletion
-      - TestPossiblyGoodMemberIsLeftAloneDuringADispute
-      - TestRepairLeavesAlone
-      - TestRepairsAreLimited
-      - TestRestoreDisablesAuthenticationOnlyWithConsent
-      - TestSafetySnapshotIsVoidOnceWritesHaveResumed
-      - TestSlowHashIsNotRepeated
-
-  - path: reconcilers/backup
-    ci:
-      - TestChangesOutlastTheirCluster
-      - TestForgedMetadata
-      - TestOutageOfEtcdDoesNotMultiplyTheListings
-      - TestPartsOutlastADeathAtEveryCall
-      - TestRefusedDeletionsDoNotPreventTheVerification
-
-  - {path: reconcilers/restore, ci: [TestForgedMarkers]}
-  - {path: cel/parity, ci: [TestObjectsAreAsTheAPIServerHasThem, TestPlantedDifferencesAreFound]}
-  - {path: internal/restore/running, ci: [TestCrashMatrix]}
-  - {path: internal/snapshot/worker, ci: [TestMemory]}
-
   - {path: test/suites/parity, default: long, minutes: 6}
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 3}
   - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted, TestSomeRevisionsEqualALiveRead, TestReadingLeavesNothingBehind], minutes: 14}
@@ -239,8 +197,8 @@ packages:
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
   - {path: test/suites/etcdclient, default: long, minutes: 1}
-  - {path: test/suites/released, long: [TestReleasedManagerRefusesATarget], minutes: 3}
-  - {path: test/suites/gitops}
+  - {path: test/suites/released, default: ci, long: [TestReleasedManagerRefusesATarget], minutes: 3}
+  - {path: test/suites/gitops, default: ci}
   - {path: test/cmd/up, default: ci}
 
   - {path: test/harness/cluster, default: long, minutes: 2}
@@ -268,6 +226,7 @@ packages:
 
 # Targets of the Makefile that belong to the long tier. Each is a slice.
 targets:
+  - {make: test-policy, minutes: 1}
   - {make: test-parity, minutes: 10}
   - {make: test-fuzz, minutes: 12} # most of it compiles with instrumentation
   - {make: test-disk-sets, minutes: 5}

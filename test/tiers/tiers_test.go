@@ -36,7 +36,7 @@ func repository(config string) fstest.MapFS {
 		"webhooks/a_test.go":        file("TestHook"),
 		"test/go.mod":               {},
 		"test/suite/a_test.go":      file("TestMain", "TestA", "TestB", "TestC", "Testify"),
-		"test/suite/tagged_test.go": file("TestD", "TestE", "TestMatrix"),
+		"test/suite/tagged_test.go": file("TestD", "TestF", "TestMatrix"),
 	}
 }
 
@@ -45,41 +45,80 @@ func TestSlices(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := fmt.Sprint(plan.Jobs(Quick)), "[{. [./guard ./webhooks] []} {test [./suite] [TestA]}]"; got != want {
+	if got, want := fmt.Sprint(plan.Jobs(Quick)), "[{. [./...] []} {test [./suite] [TestA]}]"; got != want {
 		t.Errorf("the quick tier is %s, want %s", got, want)
-	}
-	if got, want := fmt.Sprint(plan.Jobs(Quick, "test/suite")), "[{test [./suite] [TestA]}]"; got != want {
-		t.Errorf("one package's quick tests are %s, want %s", got, want)
 	}
 	var got []string
 	for _, s := range plan.Slices() {
 		got = append(got, fmt.Sprint(s, " ", s.Jobs, s.Make))
 	}
 	want := []string{
-		"slice 1: the quick tier (about 0 min) []test",
-		"slice 2: the CI tier (about 0 min) [{test [./suite] [TestB]}]",
-		"slice 3: test/suite, part 1 of 2 (about 3 min) [{test [./suite] [TestC TestE]}]",
-		"slice 4: test/suite, part 2 of 2 (about 3 min) [{test [./suite] [TestD]}]",
-		"slice 5: test/suite, TestMatrix (about 40 min) [{test [./suite] [TestMatrix]}]",
-		"slice 6: make test-fuzz (about 2 min) []test-fuzz",
+		"slice quick (about 0 min) []test",
+		"slice ci (about 0 min) [{test [./suite] [TestB]}]",
+		"slice suite/part-1 (about 2 min) [{test [./suite] [TestF]}]",
+		"slice suite/part-2 (about 4 min) [{test [./suite] [TestC TestD]}]",
+		"slice suite/TestMatrix (about 40 min) [{test [./suite] [TestMatrix]}]",
+		"slice test-fuzz (about 2 min) []test-fuzz",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	var rotation []int
+	var rotation []string
 	for _, s := range plan.Rotation() {
-		rotation = append(rotation, s.Number)
+		rotation = append(rotation, fmt.Sprint(s.Jobs, s.Make))
 	}
-	if want := []int{3, 4, 6}; !slices.Equal(rotation, want) {
+	want = []string{"[{test [./suite] [TestF]}]", "[{test [./suite] [TestC]}]", "[{test [./suite] [TestD]}]", "[]test-fuzz"}
+	if !slices.Equal(rotation, want) {
 		t.Errorf("CI rotates through slices %v, want %v", rotation, want)
 	}
-	if job, err := plan.Suite("test/suite"); err != nil || fmt.Sprint(job.Tests) != "[TestA TestB TestC TestD TestE]" {
+	if job, err := plan.Suite("test/suite"); err != nil || fmt.Sprint(job.Tests) != "[TestA TestB TestC TestD TestF]" {
 		t.Errorf("the suite is %v, %v; want every test but the matrix", job, err)
 	}
 	for test, want := range map[string]Tier{"TestA": Quick, "TestB": CI, "TestC": Long, "TestMatrix": Long, "": Quick} {
 		if got := plan.Tier("test/suite", test); got != want {
 			t.Errorf("%q is in tier %s, want %s", test, got, want)
 		}
+	}
+}
+
+func TestNewTestsChangeNoSlice(t *testing.T) {
+	files := repository(suiteConfig)
+	before, err := Load(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files["test/suite/new_test.go"] = &fstest.MapFile{Data: []byte("package p\nfunc TestAdded(t *testing.T) {}\n")}
+	after, err := Load(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range before.Tests("test/suite", Long) {
+		runsTest := func(s Slice) bool { return len(s.Jobs) > 0 && slices.Contains(s.Jobs[0].Tests, test) }
+		sliceIn := func(p *Plan) string { return p.Slices()[slices.IndexFunc(p.Slices(), runsTest)].Name }
+		if was, is := sliceIn(before), sliceIn(after); was != is {
+			t.Errorf("%s has moved from slice %s to %s", test, was, is)
+		}
+	}
+}
+
+func TestCIRunsWhatShortLeavesOut(t *testing.T) {
+	files := repository(suiteConfig)
+	source := "package p\nfunc TestSlow(t *testing.T) {\n\tif testing.Short() {\n\t\tt.Skip()\n\t}\n}\n" +
+		"func TestDeep(t *testing.T) {\n\texplore(t, testing.Short())\n}\n"
+	files["guard/slow_test.go"] = &fstest.MapFile{Data: []byte(source)}
+	plan, err := Load(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(plan.Jobs(CI)), "[{test [./suite] [TestB]} {. [./guard] [TestSlow TestDeep]}]"; got != want {
+		t.Errorf("the CI tier is %s, want %s", got, want)
+	}
+	if slow, deep := plan.Tier("guard", "TestSlow"), plan.Tier("guard", "TestDeep"); slow != CI || deep != Quick {
+		t.Errorf("the tests first run in the tiers %s and %s, want ci and quick", slow, deep)
+	}
+	files["guard/slow_test.go"].Data = []byte(strings.Replace(source, "TestDeep", "helper", 1))
+	if _, err := Load(files); err == nil || !strings.Contains(err.Error(), "call testing.Short in the test itself") {
+		t.Errorf("with testing.Short in a helper, the error is %v", err)
 	}
 }
 
@@ -91,6 +130,7 @@ func TestLoadErrors(t *testing.T) {
 		{"no duration", "minutes: 5", "", "test/suite: the package has long tests: give their duration as minutes"},
 		{"moved package", "test/suite", "test/gone", "test/gone: the package has no tests, or is listed twice"},
 		{"unlisted package", suiteConfig, "packages: []", "test/suite has tests but is not listed: add it, with a default tier"},
+		{"listed product", "packages:", "packages:\n  - path: guard", "guard is in the product's module"},
 		{"one shard", "alone: {TestMatrix: 40}", "sharded: {tests: [TestMatrix], shards: 1, minutes: 9}", "give at least 2 shards"},
 		{"parallel in a shared slice", "minutes: 5", "minutes: 5\n    parallel: {TestC: 8}", "parallel has TestC: list it under alone too"},
 		{"misspelled field", "quick:", "quik:", `unknown field "quik"`},
@@ -144,22 +184,33 @@ func TestShard(t *testing.T) {
 	}
 }
 
-// TestNoTestIsLost checks that the slices of this repository run each of its tests exactly once.
+// TestNoTestIsLost checks that the slices of this repository run each of its tests exactly once in full.
 func TestNoTestIsLost(t *testing.T) {
 	root := os.DirFS("../..")
 	plan, err := Load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests, _, err := findTests(root)
+	found, err := findTests(root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	jobs := plan.Jobs(Quick) // the first slice runs them through make
+	jobs, names := plan.Jobs(Quick), map[string]bool{} // the first slice runs them through make
 	for _, s := range plan.Slices() {
 		jobs = append(jobs, s.Jobs...)
+		if names[s.Name] {
+			t.Errorf("two slices are named %s", s.Name)
+		}
+		names[s.Name] = true
 	}
-	runs := make(map[string]int)
+	tests, runs := found.tests, make(map[string]int)
+	for dir, names := range tests {
+		for _, test := range names {
+			if moduleOf(root, dir) == productModule && !slices.Contains(found.shortened[dir], test) {
+				runs[dir+" "+test]++ // by go test -short ./...
+			}
+		}
+	}
 	for _, job := range jobs {
 		for _, pkg := range job.Packages {
 			dir, selected := path.Join(job.Module, pkg), job.Tests

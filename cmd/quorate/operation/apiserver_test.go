@@ -75,6 +75,7 @@ func (a *authority) serves(t *testing.T, address string, answer http.HandlerFunc
 	_ = server.Listener.Close() // it listens where it is told instead
 	server.Listener, server.TLS = listener, &tls.Config{Certificates: []tls.Certificate{*a.leaf}}
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.EnableHTTP2 = true // An aborted response then costs no new handshake.
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	_, port, err := net.SplitHostPort(listener.Addr().String())

@@ -99,19 +99,34 @@ func TestJudgeCRD(t *testing.T) {
 	}
 }
 
-var loadRules = sync.OnceValues(func() (*cel.Catalogue, error) { return cel.Load(rules.FS, ".") })
+type generatedPolicies struct {
+	policies []*admissionregistrationv1.ValidatingAdmissionPolicy
+	bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding
+}
+
+// generatePolicies runs once, because it parses every rule.
+var generatePolicies = sync.OnceValues(func() (generated generatedPolicies, _ error) {
+	catalogue, err := cel.Load(rules.FS, ".")
+	if err == nil {
+		generated.policies, generated.bindings, err = cel.Policies(catalogue, DefaultNames().Controller())
+	}
+	return generated, err
+})
 
 func ownPolicies(t *testing.T) ([]*admissionregistrationv1.ValidatingAdmissionPolicy, []*admissionregistrationv1.ValidatingAdmissionPolicyBinding) {
 	t.Helper()
-	catalogue, err := loadRules()
+	generated, err := generatePolicies()
 	if err != nil {
 		t.Fatal(err)
 	}
-	policies, bindings, err := cel.Policies(catalogue, DefaultNames().Controller())
-	if err != nil {
-		t.Fatal(err)
+	return deepCopies(generated.policies), deepCopies(generated.bindings)
+}
+
+func deepCopies[T interface{ DeepCopy() T }](objects []T) (copies []T) {
+	for _, object := range objects {
+		copies = append(copies, object.DeepCopy())
 	}
-	return policies, bindings
+	return copies
 }
 
 // served is a policy with what an API server adds to it.

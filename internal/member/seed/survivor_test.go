@@ -170,6 +170,9 @@ func wantSeed(t *testing.T, dir string, has history) {
 // Two of five members survive. QUORATE_DISK_SETS asks for more sets than the usual hundred.
 func TestNewestSurvivorLosesNothing(t *testing.T) {
 	sets, tornTails, shorter := 100, 0, 0
+	if testing.Short() {
+		sets = 30
+	}
 	if asked := os.Getenv("QUORATE_DISK_SETS"); asked != "" {
 		_, err := fmt.Sscan(asked, &sets)
 		must(t, err)

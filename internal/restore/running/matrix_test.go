@@ -33,6 +33,9 @@ func kinds(point string) []string {
 //
 // covers: C-15, C-20, C-26
 func TestCrashMatrix(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, own := range []string{"", "cp-b"} {
 		for _, podLost := range []bool{false, true} {
 			t.Run(fmt.Sprintf("own %q, pod lost %t", own, podLost), func(t *testing.T) {

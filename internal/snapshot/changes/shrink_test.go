@@ -38,6 +38,9 @@ func (m *measuring) Rebuild(ctx context.Context, path, entries string, revision 
 }
 
 func TestLongReplayKeepsOnlyLiveData(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	w, worker := newWorld(t), &measuring{}
 	w.Worker = worker
 	w.take(10)

@@ -39,7 +39,11 @@ func pageOf(r *rand.Rand, db []byte) []byte {
 //
 // covers: C-9
 func TestDamagedDatabases(t *testing.T) {
-	const variants, seed = 105, 6
+	const seed = 6
+	variants := 105
+	if testing.Short() {
+		variants = 21
+	}
 	db := contentOf(t, snapshotOf(t, many(1500)))
 	r, dir := rand.New(rand.NewPCG(seed, seed)), t.TempDir()
 	w := &snapshot.Worker{Limits: snapshot.Limits{Time: time.Minute}}

@@ -121,6 +121,9 @@ func piped(path string, k *snapshot.Key) (made, found snapshot.Sealed, err error
 //
 // covers: C-37
 func TestMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	// The bound is for Go's default, whatever the environment says.
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	t.Setenv("GOGC", "100")

@@ -141,11 +141,7 @@ func runJob(ctx context.Context, job tiers.Job, flags []string, events *lineWrit
 		return fmt.Errorf("start go test: %w", err)
 	}
 	if err := errors.Join(events.copyFrom(out), cmd.Wait()); err != nil {
-		what := filepath.Join(job.Module, job.Packages[0])
-		if len(job.Packages) > 1 {
-			what = "the product's packages"
-		}
-		return fmt.Errorf("test %s: %w", what, err)
+		return fmt.Errorf("go -C %s test %s: %w", job.Module, strings.Join(job.Packages, " "), err)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -30,15 +31,10 @@ func TestRunJob(t *testing.T) {
 }
 
 func TestChooseSlices(t *testing.T) {
-	all := []tiers.Slice{{Number: 1, Name: "part 1 of 2"}, {Number: 2, Name: "suite, TestMatrix"}}
-	for _, word := range []string{"2", "Matrix"} {
-		if chosen, err := chooseSlices(all, []string{word}); err != nil || len(chosen) != 1 || chosen[0].Number != 2 {
-			t.Errorf("%s: got %v, %v; want slice 2", word, chosen, err)
-		}
-	}
-	for _, number := range []string{"0", "3", "two"} {
-		if _, err := chooseSlices(all, []string{number}); err == nil || !strings.Contains(err.Error(), "give a number from 1 to 2") {
-			t.Errorf("slice %s: error is %v", number, err)
+	all := []tiers.Slice{{Name: "etcd/part-1"}, {Name: "etcd/part-12"}, {Name: "etcd/TestMatrix"}}
+	for word, want := range map[string][]tiers.Slice{"etcd/part-1": all[:1], "part-": all[:2], "Matrix": all[2:], "talos": nil} {
+		if chosen, err := chooseSlices(all, []string{word}); !reflect.DeepEqual(chosen, want) || (err != nil) != (want == nil) {
+			t.Errorf("%s: got %v, %v; want %v", word, chosen, err, want)
 		}
 	}
 }

@@ -18,9 +18,9 @@ import (
 )
 
 var errUsage = errors.New(`usage:
-  run-tests quick [DIR...] run the quick tier, or these packages' part of it
+  run-tests quick          run the quick tier
   run-tests ci             run the CI tier
-  run-tests all [WORD...]  run and record the slices that have not passed yet, or those with these numbers or words in their names
+  run-tests all [WORD...]  run and record the slices that have not passed yet, or those with these names or parts of names
   run-tests results        print the recorded results
   run-tests rotate COUNT   run the short slice of the long tier whose turn it is at this commit count
   run-tests suite DIR...   run these packages, except tests that have a slice of their own
@@ -44,8 +44,8 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	switch command, args := args[0], args[1:]; {
-	case command == "quick":
-		return runJobs(ctx, command, plan.Jobs(tiers.Quick, args...), "-short")
+	case command == "quick" && len(args) == 0:
+		return runJobs(ctx, command, plan.Jobs(tiers.Quick), "-short")
 	case command == "ci" && len(args) == 0:
 		return runJobs(ctx, command, plan.Jobs(tiers.CI))
 	case command == "all":
@@ -93,7 +93,7 @@ func runAll(ctx context.Context, j journal, words []string) error {
 func listSlices(plan *tiers.Plan) {
 	rotation := plan.Rotation()
 	for _, s := range plan.Slices() {
-		if slices.ContainsFunc(rotation, func(r tiers.Slice) bool { return r.Number == s.Number }) {
+		if slices.ContainsFunc(rotation, func(r tiers.Slice) bool { return r.Name == s.Name }) {
 			fmt.Printf("%s, in CI's rotation\n", s)
 		} else {
 			fmt.Println(s)
@@ -101,23 +101,23 @@ func listSlices(plan *tiers.Plan) {
 	}
 }
 
-// chooseSlices returns the slices that have one of these words as their number or in their name, or all
-// slices if no word is given.
+// chooseSlices returns, for each word, the slice with that name, or else those that have the word in their names.
+// It returns all slices if no word is given.
 func chooseSlices(all []tiers.Slice, words []string) ([]tiers.Slice, error) {
 	if len(words) == 0 {
 		return all, nil
 	}
 	var chosen []tiers.Slice
 	for _, word := range words {
-		n, notNumber := strconv.Atoi(word)
+		isName := slices.ContainsFunc(all, func(s tiers.Slice) bool { return s.Name == word })
 		before := len(chosen)
 		for _, s := range all {
-			if notNumber == nil && s.Number == n || notNumber != nil && strings.Contains(s.Name, word) {
+			if s.Name == word || !isName && strings.Contains(s.Name, word) {
 				chosen = append(chosen, s)
 			}
 		}
 		if len(chosen) == before {
-			return nil, fmt.Errorf("there is no slice %q: give a number from 1 to %d, or a part of a name (make test-slices lists them)", word, len(all))
+			return nil, fmt.Errorf("there is no slice %q: give a name or a part of one (make test-slices lists them)", word)
 		}
 	}
 	return chosen, nil
@@ -130,7 +130,7 @@ func runSlices(ctx context.Context, chosen []tiers.Slice, run func(context.Conte
 		if ctx.Err() != nil {
 			break
 		}
-		repeat := fmt.Sprintf("make test-all SLICE=%d", s.Number)
+		repeat := "make test-all SLICE=" + s.Name
 		fmt.Printf("== %s. To repeat it: %s\n", s, repeat)
 		if err := run(ctx, s); err != nil {
 			errs = append(errs, fmt.Errorf("%s failed (to repeat it: %s): %w", s, repeat, err))
@@ -140,7 +140,7 @@ func runSlices(ctx context.Context, chosen []tiers.Slice, run func(context.Conte
 }
 
 func runSlice(ctx context.Context, s tiers.Slice) error {
-	name := fmt.Sprint("slice-", s.Number)
+	name := "slice-" + strings.ReplaceAll(s.Name, "/", "-")
 	switch {
 	case s.Make != "":
 		cmd := command(ctx, "make", strings.Fields(s.Make)...)

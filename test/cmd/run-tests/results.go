@@ -188,7 +188,7 @@ func (j journal) pending(ctx context.Context, all []tiers.Slice) (pending []tier
 
 // print writes a Markdown table of the slices.
 func (j journal) print(ctx context.Context, out io.Writer, all []tiers.Slice) error {
-	table, passed, left := "| slice | tests | commit | result | minutes |\n| --- | --- | --- | --- | --- |\n", 0, 0.0
+	table, passed, left := "| slice | commit | result | minutes |\n| --- | --- | --- | --- |\n", 0, 0.0
 	for _, s := range all {
 		now, err := j.standing(ctx, s)
 		if err != nil {
@@ -198,7 +198,7 @@ func (j journal) print(ctx context.Context, out io.Writer, all []tiers.Slice) er
 		if now.last.Commit != "" {
 			minutes = fmt.Sprintf("%.1f", now.last.Minutes)
 		}
-		table += fmt.Sprintf("| %d | %s | %.8s | %s | %s |\n", s.Number, s.Name, now.last.Commit, now.text, minutes)
+		table += fmt.Sprintf("| %s | %.8s | %s | %s |\n", s.Name, now.last.Commit, now.text, minutes)
 		if now.counts {
 			passed++
 		} else {

@@ -103,14 +103,14 @@ func TestResults(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRepository(t)
 			c.do(r)
-			renumbered := r.slice
-			renumbered.Number, renumbered.Minutes = 7, 30
+			reestimated := r.slice
+			reestimated.Minutes = 30
 			var table strings.Builder
-			r.must("", r.print(t.Context(), &table, []tiers.Slice{renumbered}))
-			if row := table.String(); !strings.Contains(row, "| 7 | suite | ") || !strings.Contains(row, "| "+c.want) || c.want == "passed" && !strings.Contains(row, "| passed |") {
+			r.must("", r.print(t.Context(), &table, []tiers.Slice{reestimated}))
+			if row := table.String(); !strings.Contains(row, "| suite | ") || !strings.Contains(row, "| "+c.want) || c.want == "passed" && !strings.Contains(row, "| passed |") {
 				t.Errorf("want the result %q:\n%s", c.want, row)
 			}
-			pending, err := r.pending(t.Context(), []tiers.Slice{renumbered})
+			pending, err := r.pending(t.Context(), []tiers.Slice{reestimated})
 			if err != nil || (len(pending) == 0) != strings.HasPrefix(c.want, "passed") {
 				t.Errorf("these slices would run: %v, %v", pending, err)
 			}
