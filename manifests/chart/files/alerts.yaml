@@ -52,7 +52,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has lost one version of its disputed data, and may have kept the wrong one.
       runbook: Check the data, and restore a snapshot if it is wrong. Otherwise run the command from ERR_DATA_OVERWRITTEN in status.lastErrors.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/repair.md#choose-the-data-to-keep
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/repair.md#if-a-version-was-overwritten
   - alert: QuorateMemberUnhealthy
     expr: max by (namespace, etcd) (quorate_etcd_unhealthy_members > 0 and quorate_etcd_quorate == 1)
     for: 10m
@@ -88,7 +88,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has raised an alarm and is rejecting writes.
       runbook: Check the Ready condition. For NOSPACE, it lists the largest key prefixes. Delete keys or increase the quota. For CORRUPT, it says why Quorate has not replaced the corrupt member and disarmed the alarm.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#the-database-is-full
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#an-alarm-stops-the-writes
   - alert: QuorateCertificateExpiring
     expr: max by (namespace, etcd) (quorate_etcd_expiring_certificates) > 0
     for: 15m
@@ -251,7 +251,7 @@ groups:
       summary: The etcd of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has raised an alarm and is rejecting writes.
       runbook: Check the Ready condition of the TalosCluster. It names the alarm, and says how to clear it.
       command: *talos
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/talos/maintenance.md#if-the-database-is-full
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/talos/troubleshooting.md#a-taloscluster-or-talosmachine-is-not-ready
   - alert: QuorateTalosWrongVoters
     expr: max by (namespace, taloscluster) (quorate_taloscluster_wrong_voters_members) > 0
     for: 2m

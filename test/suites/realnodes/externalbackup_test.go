@@ -29,7 +29,7 @@ import (
 // backupPage follows docs/control-plane-backup.md in one working directory.
 type backupPage struct {
 	*testing.T
-	create, check, export, restore pageSection
+	create, check, export, save, replace pageSection
 	// environment precedes each command, and local turns the page's paths and addresses into this cluster's.
 	environment string
 	local       *strings.Replacer
@@ -38,8 +38,9 @@ type backupPage struct {
 // followBackupPage creates the backup. The identity comes from age's library instead of age-keygen.
 func followBackupPage(t *testing.T) backupPage {
 	sections := readSections(t, "control-plane-backup.md")
-	if len(sections) != 4 {
-		t.Fatalf("the page has commands in %d sections, but the test follows 4", len(sections))
+	// The last two sections are for a surviving member of several, and for RKE2.
+	if len(sections) != 7 {
+		t.Fatalf("the page has commands in %d sections, but the test knows 7", len(sections))
 	}
 	etcd, dir := shared.ControlPlaneEtcd(), t.TempDir()
 	programs, err := shared.EtcdPrograms(t.Context(), "3.7")
@@ -48,7 +49,7 @@ func followBackupPage(t *testing.T) backupPage {
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "identity.txt"), []byte(identity.String()+"\n"), 0o600))
 	p := backupPage{
-		T: t, create: sections[0], check: sections[1], export: sections[2], restore: sections[3],
+		T: t, create: sections[0], check: sections[1], export: sections[2], save: sections[3], replace: sections[4],
 		environment: fmt.Sprintf("set -e; cd %s; export PATH=%s:$PATH AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n", dir, programs, s3.AccessKeyID, s3.SecretAccessKey),
 		local: strings.NewReplacer("/etc/kubernetes/pki", etcd.PKI, "/var/lib/etcd", etcd.DataDir, "https://192.0.2.10:2379", etcd.ClientURL,
 			"https://s3.example.com", "http://"+kubectl(t, "get", "pod/store", "-o", "jsonpath={.status.podIP}")+":7070"),
@@ -89,13 +90,17 @@ func (p backupPage) recordedTime() string {
 	return at.Format(time.RFC3339)
 }
 
-// destroyAndRestore returns once the recording has continued.
-func (p backupPage) destroyAndRestore(target string) {
+// prepareData writes the snapshot file, and runs the printed etcdutl command.
+func (p backupPage) prepareData(target string) {
+	p.Helper()
+	printed := p.run(p.save, "--latest", target)
+	typeLine(p.T, p.environment+printed+"\nrm etcd.db")
+}
+
+// startWithPreparedData starts a stopped control plane, and returns once the recording has continued.
+func (p backupPage) startWithPreparedData() {
 	t, began := p.T, time.Now()
-	must(t, shared.StopControlPlane(t.Context()))
-	must(t, os.RemoveAll(shared.ControlPlaneEtcd().DataDir))
-	printed := p.run(p.restore, "--latest", target)
-	typeLine(t, p.environment+printed+"\nrm etcd.db")
+	p.run(p.replace)
 	must(t, shared.StartControlPlane(t.Context()))
 	back := time.Now()
 	if b := p.awaitRecorded(back); !meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionClusterReplaced) {
@@ -244,7 +249,10 @@ func TestBackUpAControlPlane(t *testing.T) {
 	for _, pod := range pods(t, "quorate-system", client.MatchingLabels{"app.kubernetes.io/component": "manager"}) {
 		must(t, shared.KillProcess(t.Context(), pod.Spec.NodeName, pod.Status.ContainerStatuses[0].ContainerID))
 	}
-	page.destroyAndRestore("--latest")
+	must(t, shared.StopControlPlane(t.Context()))
+	must(t, os.RemoveAll(shared.ControlPlaneEtcd().DataDir))
+	page.prepareData("--latest")
+	page.startWithPreparedData()
 	count, err := strconv.Atoi(kubectl(t, "-n", "shop", "get", "configmap/stock", "-o", "jsonpath={.data.count}"))
 	must(t, err)
 	lost := acknowledged[len(acknowledged)-1].Sub(acknowledged[count])
@@ -257,11 +265,16 @@ func TestBackUpAControlPlane(t *testing.T) {
 	kubectl(t, "-n", "shop", "create", "configmap", "second-history")
 	secondHistory := page.recordedTime()
 
-	page.destroyAndRestore("--time " + firstHistory)
+	page.prepareData("--time " + firstHistory) // This time, etcd still runs and has its data.
+	must(t, shared.StopControlPlane(t.Context()))
+	page.startWithPreparedData()
+	if _, err := os.Stat(filepath.Join(shared.ControlPlaneEtcd().DataDir, "member.~1~", "snap", "db")); err != nil {
+		t.Errorf("the old data was not kept: %v", err)
+	}
 	if got := readShop(); got != shop {
 		t.Errorf("the restored namespace has %s, want %s", got, shop)
 	}
-	page.run(page.restore, "--latest", "--time "+secondHistory)
+	page.run(page.save, "--latest", "--time "+secondHistory)
 	if got := typeLine(t, page.environment+"quorate backup export --file etcd.db --from-namespace shop"); !strings.Contains(got, "name: second-history") {
 		t.Error("the second history lacks its ConfigMap")
 	}
