@@ -37,11 +37,14 @@ metadata:
 spec:
   etcdRef: {name: payments}
   schedule: "@hourly"
+  # Without keep, only the last 48 snapshots are retained.
+  keep: {daily: 7, weekly: 4, monthly: 6}
   # Also records the changes between snapshots.
   continuous: {interval: 30s, window: 24h}
   identityRef: {name: payments-identity}
   objectStore:
     endpoint: https://s3.example.com
     bucket: backups
-    prefix: payments
+    # Your Kubernetes cluster, namespace and Etcd. Each backup needs its own prefix.
+    prefix: prod-eu-1/default/payments
     credentialsRef: {name: store}

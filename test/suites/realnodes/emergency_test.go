@@ -165,6 +165,14 @@ func TestManualOfRestore(t *testing.T) {
 		t.Errorf("want the later key gone, got %v, %v", got, err)
 	}
 
+	// The page's new Etcd must also get a key that only the recorded changes have.
+	kubectl(t, "patch", "etcdbackup/orders-hourly", "--type=merge", "-p", `{"spec":{"continuous":{"interval":"5s"}}}`)
+	kubectl(t, "wait", "--for=condition=Recording", "--timeout=3m", "etcdbackup/orders-hourly")
+	put, err := c.Put(within(t, time.Minute), "recorded", "there")
+	must(t, err)
+	isRecorded := fmt.Sprint("--for=jsonpath={.status.continuous.ranges[0].toRevision}=", put.Header.Revision)
+	kubectl(t, "wait", isRecorded, "--timeout=3m", "etcdbackup/orders-hourly")
+
 	with, err := images()
 	must(t, err)
 	t.Cleanup(func() {
@@ -173,5 +181,12 @@ func TestManualOfRestore(t *testing.T) {
 	})
 	// The snapshot is of a newer etcd than the default, so the page's rule about the version applies.
 	kubectlInput(t, strings.Replace(fill(objects[0]), "  etcd:\n", "  etcd:\n    version: "+with.etcd+"\n", 1), "apply", "-f", "-")
-	must(t, realnode.Etcd{Cluster: shared, Namespace: e.Namespace, Name: "orders-copy"}.WaitSettled(within(t, limit), 3))
+	copied := secured{t, realnode.Etcd{Cluster: shared, Namespace: e.Namespace, Name: "orders-copy"}}
+	must(t, copied.WaitSettled(within(t, limit), 3))
+	reader, err := copied.with("orders-copy-client-tls").Connect(t.Context())
+	must(t, err)
+	defer func() { must(t, reader.Close()) }()
+	if got, err := reader.Get(within(t, time.Minute), "recorded"); err != nil || got.Count != 1 {
+		t.Errorf("want the recorded key in the new Etcd, got %v, %v", got, err)
+	}
 }
