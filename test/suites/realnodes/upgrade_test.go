@@ -44,9 +44,11 @@ func checkout(t *testing.T, released string) string {
 	return dir
 }
 
-const latestRelease, thirdRelease = "d3ab8736", "f10d3147"
+const latestRelease, fourthRelease, thirdRelease = "7e6178c2", "d3ab8736", "f10d3147"
 
 func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, latestRelease) }
+
+func TestUpgradeFromFourthRelease(t *testing.T) { upgradeFrom(t, fourthRelease) }
 
 func TestUpgradeFromThirdRelease(t *testing.T) { upgradeFrom(t, thirdRelease) }
 
@@ -77,12 +79,17 @@ func upgradeFrom(t *testing.T, released string) {
 	w := written(t, e)
 	goesOn(t, w, 100)
 	stillSecured := func() {}
-	if released == latestRelease || released == thirdRelease { // Earlier releases write no Secrets.
+	if released == latestRelease || released == fourthRelease || released == thirdRelease { // Earlier releases write no Secrets.
 		stillSecured = startSecured(t)
 	}
-	awaitRestore := func() {}
-	if released == latestRelease {
-		awaitRestore = interruptRestore(t)
+	awaitRestore, stillRecorded := func() {}, func() {}
+	if released == latestRelease || released == fourthRelease { // Earlier releases have no continuous backup.
+		restored := ordersIn(t, "restored-from-"+released)
+		snapshot := backUpContinuously(t, restored)
+		if released == latestRelease { // Earlier releases have no ExternalEtcdBackup.
+			stillRecorded = recordControlPlane(t)
+		}
+		awaitRestore = interruptRestore(t, restored, snapshot)
 	}
 
 	stopProbing := probeSafeRequests(t, e)
@@ -104,13 +111,30 @@ func upgradeFrom(t *testing.T, released string) {
 	must(t, e.WaitSettled(within(t, limit), 3))
 	goesOn(t, w, 100)
 	stillSecured()
+	stillRecorded()
+}
+
+// recordControlPlane creates an ExternalEtcdBackup. It returns what checks that the next manager continues
+// the same history, and that a change from before the upgrade can still be read.
+func recordControlPlane(t *testing.T) (check func()) {
+	page := followBackupPage(t)
+	kubectl(t, "create", "configmap", "before-upgrade")
+	before := page.recordedTime()
+	kubectl(t, "delete", "configmap", "before-upgrade")
+	return func() {
+		if earlier := page.awaitRecorded(time.Now()).Status.EarlierEtcds; len(earlier) > 0 {
+			t.Errorf("the upgrade has begun a new history after %+v", earlier)
+		}
+		got := typeLine(t, "quorate backup export control-plane -n kube-system --kind configmap --name before-upgrade --time "+before)
+		if !strings.Contains(got, "name: before-upgrade") {
+			t.Error("the released manager's recording lacks its ConfigMap")
+		}
+	}
 }
 
 // interruptRestore stops the manager while its restore waits for the members to stop. It returns what checks
 // that the next manager finishes the restore.
-func interruptRestore(t *testing.T) (await func()) {
-	e := ordersIn(t, "restored-during-upgrade")
-	snapshot := backUpContinuously(t, e)
+func interruptRestore(t *testing.T, e realnode.Etcd, snapshot string) (await func()) {
 	setFinalizers := func(list string) {
 		kubectlLater(t, "-n", e.Namespace, "patch", "pod/orders-2", "--type=merge", "-p", `{"metadata":{"finalizers":`+list+`}}`)
 	}

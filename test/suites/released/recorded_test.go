@@ -68,19 +68,24 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func decodeSample[T any](t *testing.T, name string) (value T) {
+func decodeSample[T any](t *testing.T, dir, name string) (value T) {
 	t.Helper()
-	noError(t, json.Unmarshal(must(os.ReadFile(filepath.Join(recordedSamples, name))), &value))
+	noError(t, json.Unmarshal(must(os.ReadFile(filepath.Join(dir, name))), &value))
 	return value
 }
 
-func openArchive(t *testing.T) (changes.Archive, []liveState) {
+// copyStore returns a copy of the store in a folder of samples.
+func copyStore(t *testing.T, from string) store.Store {
 	dir := t.TempDir()
-	noError(t, os.CopyFS(dir, os.DirFS(filepath.Join(recordedSamples, "store"))))
+	noError(t, os.CopyFS(dir, os.DirFS(filepath.Join(from, "store"))))
+	return must(store.NewFolder(dir))
+}
+
+func openArchive(t *testing.T) (changes.Archive, []liveState) {
 	return changes.Archive{
-		Store: must(store.NewFolder(dir)), Key: must(snapshot.ParseKey(readSample("identity.txt"))),
+		Store: copyStore(t, recordedSamples), Key: must(snapshot.ParseKey(readSample("identity.txt"))),
 		Owner: changes.Owner{Namespace: "shop", Cluster: "orders", EtcdUID: "uid"}, Worker: &snapshot.Worker{}, Scratch: t.TempDir(),
-	}, decodeSample[[]liveState](t, "live.json")
+	}, decodeSample[[]liveState](t, recordedSamples, "live.json")
 }
 
 // wantPoint builds a point, and compares it like wantContent.
@@ -187,7 +192,7 @@ func (diskReader) Log(ctx context.Context, dataDir string, id rejoin.ID) rejoin.
 }
 
 func TestAgentStartsFromStagedData(t *testing.T) {
-	report := decodeSample[staged.Report](t, "staged.json")
+	report := decodeSample[staged.Report](t, recordedSamples, "staged.json")
 	if report.State != staged.Complete {
 		t.Fatalf("the report is %+v", report)
 	}
@@ -213,5 +218,5 @@ cluster: {token: uid, id: %q, replicas: 3}`, dataDir, cluster), 0o600))
 	database, path := must(os.ReadFile(filepath.Join(dataDir, "member", "snap", "db"))), filepath.Join(dir, "snapshot")
 	sum := sha256.Sum256(database)
 	noError(t, os.WriteFile(path, append(database, sum[:]...), 0o600))
-	wantContent(t, path, decodeSample[[]liveState](t, "live.json")[derivedState], leasesWithKeys)
+	wantContent(t, path, decodeSample[[]liveState](t, recordedSamples, "live.json")[derivedState], leasesWithKeys)
 }
