@@ -91,7 +91,7 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 		{"the nodes of two volumes are unknown", "up pending pending", nil, recoverBoth, "Nothing is lost if the pods of main-1, main-2 can be scheduled"},
 		{"the Etcd is paused", "up dead dead", func(e *v1alpha1.Etcd) { e.Spec.Paused = true }, recoverBoth, "unset spec.paused and run this command"},
 
-		{"all nodes are dead", "dead dead dead", nil, "", "Otherwise, create a new Etcd from a snapshot with spec.etcd.restoreFrom."},
+		{"all nodes are dead", "dead dead dead", nil, "", "Otherwise, create a new Etcd from a backup, with target: {latest: true} in spec.etcd.restoreFrom."},
 		{"the cluster is shared", "up dead dead", func(e *v1alpha1.Etcd) { e.Status.SourceEndpoints = []v1alpha1.URL{"http://old.example.com:2379"} }, "", "use a snapshot of a surviving member"},
 		{"all members crash", "crashing crashing crashing", nil, "", "restore a backup only if there is none"},
 		{"two volumes are full", "up full full", nil, "", "increase spec.storage.size"},

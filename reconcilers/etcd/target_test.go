@@ -216,7 +216,7 @@ func TestDerivedSnapshotsDoNotHideALaterEtcd(t *testing.T) {
 		b.add(-1-i, func(m *snapshot.Meta) { m.Derived = &snapshot.Derived{From: string(later), Token: fmt.Sprint(i)} })
 	}
 	l.reconcileRestore(restoreTakes)
-	l.wantStatus("has taken the newer snapshot " + string(later))
+	l.wantStatus("has taken the newer snapshot "+string(later), "use target: {latest: true} and sourceEtcd: plant/main", "allowOutdated")
 }
 
 func TestTargetIsResolvedOnce(t *testing.T) {

@@ -49,7 +49,7 @@ Exit codes:
 const talosOfflineExample = `  # Restore a cluster that has lost its etcd
   quorate restore talos-offline --bundle secrets.yaml \
     --store s3://backups/prod --s3-endpoint https://s3.example.com \
-    --snapshot etcd-20300102T150405Z.snapshot.age \
+    --to-latest \
     --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13
 
   # Resume an unfinished restore, without a node that does not come back

@@ -36,7 +36,7 @@ func AbandonedMembers(s *state.Observed) string {
 	}
 	otherwise := "make sure that their pods are gone, and run: " + shell.Command("quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, "--recover-quorum", "--override", "--follow")
 	if s.JoiningSource() != nil { // guard.PlanRecovery refuses an Etcd that is still joining.
-		otherwise = "create a new Etcd from a snapshot with spec.etcd.restoreFrom."
+		otherwise = CreateFromBackup
 	}
 	adopt := "create that Etcd again with spec.storage.adoptClusterID set to " + string(s.Etcd.Status.ClusterID)
 	if len(s.Etcd.Status.SourceEndpoints) == 0 {

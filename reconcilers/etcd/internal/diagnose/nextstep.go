@@ -16,6 +16,9 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
+// CreateFromBackup ends the advice after a total loss. It names the target, because a snapshot alone lacks the recorded changes.
+const CreateFromBackup = "create a new Etcd from a backup, with target: {latest: true} in spec.etcd.restoreFrom."
+
 // Advice is what a person can do if the members that the quorum lacks cannot return.
 type Advice struct {
 	// Text ends with the command, if there is one, and no period follows it.
@@ -87,7 +90,7 @@ func NextStep(s *state.Observed) Advice {
 	}
 
 	if len(without) == len(s.Etcd.Status.Disks) {
-		return Advice{Text: conclude("create a new Etcd from a snapshot with spec.etcd.restoreFrom.")}
+		return Advice{Text: conclude(CreateFromBackup)}
 	}
 	if blocked := guard.PlanRecovery(whenAgentsRespond(s.Etcd, l.silent), order).Blocked; blocked != "" {
 		return Advice{Text: conclude("note that Quorate cannot recover this Etcd at present. " + blocked)}

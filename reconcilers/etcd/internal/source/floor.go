@@ -82,7 +82,9 @@ func isTakenAfter(m, other snapshot.Meta) bool { return m.Kind().IsTaken() && m.
 func checkOutdated(name string, chosen snapshot.Meta, all changes.Snapshots) error {
 	for _, m := range slices.Backward(all.Trusted) {
 		if ownerOf(m) == name && m.EtcdUID != chosen.EtcdUID && isTakenAfter(m, chosen) {
-			return fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. Restore that one, or set spec.etcd.restoreFrom.allowOutdated", m.Name)
+			return fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. "+
+				"For its latest state, use target: {latest: true} and sourceEtcd: %s in spec.etcd.restoreFrom. "+
+				"For the older data, set spec.etcd.restoreFrom.allowOutdated", m.Name, name)
 		}
 	}
 	if i := slices.IndexFunc(all.Unreadable, func(unreadable string) bool { return unreadable > chosen.Name }); i >= 0 {

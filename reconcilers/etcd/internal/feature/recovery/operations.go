@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
 )
 
@@ -62,7 +63,7 @@ func (o *Operations) MarkObserved(ctx context.Context, op *v1alpha1.EtcdOperatio
 }
 
 const etcdDeleted = "The Etcd was deleted. If its PVCs still exist, create it again with spec.storage.adoptClusterID, which keeps their data. " +
-	"Otherwise, create it from a snapshot with spec.etcd.restoreFrom."
+	"Otherwise, " + diagnose.CreateFromBackup
 
 // PauseAll ends the operations of an Etcd that is gone.
 func (o *Operations) PauseAll(ctx context.Context, etcd client.ObjectKey) error {
