@@ -1,6 +1,7 @@
 package replacing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,6 +45,7 @@ func explore(next func(*Facts) Decision, faults int8) (broken string, x *explora
 		{job: Restore, withUndo: true, hasLostQuorum: true},
 		{job: Restore, hasLostQuorum: true},
 		{job: RecoverQuorum, hasLostQuorum: true},
+		{job: RestoreFrom, isScaledDown: true},
 	} {
 		visit(first.with(func(w *world) { w.faults, w.hasUnsavedWrites = faults, true }), move{})
 	}
@@ -80,7 +82,7 @@ func (x *exploration) step(w world) (name string, following []world, broken stri
 	if d.IsLast() {
 		return actionNames[d.Action], []world{w.with((*world).end)}, checkDecision(w, d)
 	}
-	return actionNames[d.Action], w.outcomes(d.Action), checkDecision(w, d)
+	return actionNames[d.Action], w.outcomes(d.Action), cmp.Or(checkDecision(w, d), checkEvidence(w, d.Action))
 }
 
 // checkDecision has the promises about what the controller may do.
@@ -108,8 +110,42 @@ func checkDecision(w world, d Decision) string {
 		return "the new cluster is committed while members run, or after the deadline"
 	case (d.Action == Pause || d.Action == StartOldMembers) && w.isCommitted:
 		return "an operation is aborted after the point of no return"
+	case w.job == RestoreFrom && slices.Contains([]Action{Pause, Complete, RecordStopping, ReturnToPending}, d.Action):
+		return "restoreFrom takes an action that needs an EtcdOperation"
+	case w.job != RestoreFrom && d.Action == ReportFailure:
+		return "an operation that has failed may still start"
 	case d.IsLast() && !d.KeepsWritesStopped && r.writes == WritesRejected && r.verdicts[ResumeWrites] == NotRun:
 		return "the writes stay stopped, and the decision does not say so"
+	}
+	return ""
+}
+
+// checkEvidence has the promises about what must have passed in the reconcile that takes an action.
+func checkEvidence(w world, a Action) string {
+	r, isStaged := w.reconcile, w.staging == StagingComplete
+	beginsOutage := a == StopWrites || a == RecordStopping
+	beginsRestore := beginsOutage && w.job == Restore
+	stopsPods := a == StopMembers && !w.isScaledDown
+	for needed, isNeeded := range [Actions]bool{
+		Admit:           beginsOutage || a == Stage || a == RecordSeeding && w.step == "",
+		CheckInterlock:  beginsOutage || a == Stage || a == StopMembers || a == Commit,
+		BuildTarget:     beginsRestore || a == VerifySnapshot || a == Seed,
+		VerifySnapshot:  beginsRestore,
+		CheckNodes:      (beginsOutage || stopsPods) && r.isServing,
+		CheckSuccessors: beginsOutage || stopsPods,
+		Stage:           beginsRestore,
+		CheckRoom:       beginsOutage && !isStaged,
+		CheckStore:      beginsRestore && !isStaged && r.isServing,
+		KeepVolumes:     a == StopMembers,
+		StopMembers:     a == ConfirmStaged || a == Seed || a == Commit,
+		ConfirmStaged:   a == Commit && isStaged,
+		AwaitVolume:     a == Seed,
+		Seed:            a == Commit && !isStaged,
+		AwaitMembers:    a == Complete,
+	} {
+		if isNeeded && r.verdicts[needed] != Done {
+			return fmt.Sprintf("%s is taken although %s has not passed", actionNames[a], actionNames[needed])
+		}
 	}
 	return ""
 }
@@ -137,6 +173,8 @@ func (x *exploration) checkEnds(w world) string {
 			return "" // The message of a paused operation has a command.
 		case w.step == v1alpha1.RecoveryRejoining && !w.isScaledDown && (w.hasDeadNode || !w.canList()):
 			return "" // So has that of an operation whose members do not join.
+		case x.facts.hasRun(ReportFailure):
+			w.store, w.hasDeadNode = storeWorks, false // A person fixes what the status names, and restoreFrom must then finish.
 		case w.isInterrupted && (w.isCommitted || w.isScaledDown && !w.hasStoppedService):
 			w.isInterrupted = false // No serving cluster can be brought back. The Etcd's status has the error, and a person fixes it.
 		}
@@ -178,30 +216,62 @@ func TestExplorationOfRestores(t *testing.T) {
 	if len(actionNames) != int(Actions) {
 		t.Fatal("actionNames is out of date")
 	}
-	broken, x := explore(Next, 3)
+	faults := int8(3)
+	if testing.Short() {
+		faults = 2
+	}
+	broken, x := explore(Next, faults)
 	if broken != "" {
 		t.Fatal(broken)
 	}
 	for a := range Actions {
-		if !x.taken[a] && a != FindJob && a != ReportFailure {
+		if !x.taken[a] && a != FindJob {
 			t.Errorf("no history has the action %s", actionNames[a])
 		}
 	}
 	t.Logf("%d states", len(x.origin))
 }
 
+func TestExplorationNeedsTheResultOfEachCheck(t *testing.T) {
+	if testing.Short() {
+		t.Skip("this checks the model, and not the product")
+	}
+	for job, checks := range map[Job][]Action{
+		Restore: {
+			CheckInterlock, BuildTarget, VerifySnapshot, CheckSuccessors, Stage, CheckRoom, KeepVolumes, ConfirmStaged, Seed, AwaitMembers,
+		},
+		RecoverQuorum: {CheckInterlock, CheckSuccessors, CheckRoom, StopMembers, AwaitVolume, Seed},
+		RestoreFrom:   {Admit, CheckInterlock, BuildTarget, Seed},
+	} {
+		for _, check := range checks {
+			broken, _ := explore(func(f *Facts) Decision {
+				if f.Job == job && f.hasRun(check) {
+					f.Results[check].Verdict = Done
+				}
+				return Next(f)
+			}, 1)
+			if want := actionNames[check] + " has not passed"; !strings.Contains(broken, want) {
+				t.Errorf("job %d: found %q, want %q", job, broken, want)
+			}
+		}
+	}
+}
+
 // Each fault is planted by hiding from the state machine the fact that prevents it.
 func TestExplorationOfRestoresFindsFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("this checks the model, and not the product")
+	}
 	for name, c := range map[string]struct {
 		plant func(*Facts)
 		want  string
 	}{
-		"dead nodes are not checked": {func(f *Facts) { f.Results[CheckNodes].Verdict = Done }, "a pod cannot terminate"},
+		"dead nodes are not checked": {func(f *Facts) { f.Results[CheckNodes].Verdict = Done }, "CheckNodes has not passed"},
 		"a store check without a result has passed": {func(f *Facts) {
 			if f.Results[CheckStore].Verdict == Working {
 				f.Results[CheckStore].Verdict = Done
 			}
-		}, "its new data cannot be obtained"},
+		}, "CheckStore has not passed"},
 		"a whole safety snapshot suspends the deadline": {func(f *Facts) {
 			if f.Safety.Request == WholeSnapshot && f.Safety.Answer == NoAnswer {
 				f.WriteStop.Elapsed = 0

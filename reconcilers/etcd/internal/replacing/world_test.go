@@ -31,7 +31,7 @@ type world struct {
 	// The API server stores these.
 	job          Job
 	withUndo     bool
-	hasEnded     bool // The operation is paused, completed or deleted.
+	hasEnded     bool // The operation is paused, completed or deleted, or spec.etcd.restoreFrom no longer applies.
 	step         v1alpha1.RecoveryStep
 	staging      Staging
 	request      Request
@@ -97,7 +97,7 @@ func (w *world) begin() {
 // end plays the later steps of a reconcile, which start the members.
 func (w *world) end() {
 	f := w.readFacts(&Facts{})
-	if !f.hasError() && !f.isReplacing() && !f.hasRun(StopMembers) && !w.isInterrupted {
+	if !f.hasError() && !f.isReplacing() && !f.hasRun(StopMembers) && !w.isInterrupted && f.Job != RestoreFrom {
 		w.isScaledDown = false
 	}
 	w.reconcile = reconcile{}
@@ -184,6 +184,7 @@ var writes = map[Action]func(*world){
 	RecordSeeding:   func(w *world) { w.step = v1alpha1.RecoverySeeding },
 	Commit: func(w *world) {
 		w.step, w.isCommitted, w.isFrozen, w.hasLostQuorum = v1alpha1.RecoveryRejoining, true, false, false
+		w.hasEnded = w.hasEnded || w.job == RestoreFrom
 	},
 	Complete:        func(w *world) { w.hasEnded = true },
 	Pause:           func(w *world) { w.hasEnded = true },
@@ -228,12 +229,15 @@ func (w world) outcomes(a Action) (all []world) {
 	case Admit:
 		check(w.job == RecoverQuorum && w.reconcile.isServing, Failed)
 		addFault(Errored)
+		if w.job == RestoreFrom { // An earlier Etcd has left a PVC.
+			addFault(Failed)
+		}
 	case VerifySnapshot:
 		check(w.store == storeIsDown, Stalled)
 	case CheckNodes:
 		check(w.hasDeadNode, Failed)
 	case CheckStore, Seed:
-		check(w.store != storeWorks && w.job == Restore, Failed)
+		check(w.store != storeWorks && w.job != RecoverQuorum, Failed)
 		add(Working)
 	case CheckSuccessors:
 		add(Done)
@@ -263,6 +267,9 @@ func (w world) outcomes(a Action) (all []world) {
 	case ConfirmStaged:
 		add(Done)
 		addFault(Done, setStaging(StagingSkipped))
+		addFault(Errored)
+	case ReportFailure:
+		add(Done)
 	case StopWrites:
 		setFrozen(true, WritesRejected)
 	case ResumeWrites:
