@@ -15,14 +15,21 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 var prefixes = []string{"/orders/", "/prices/", "/locks/"}
 
+// reconnectAtOnce is for a client that must not miss the first seconds of a new member.
+var reconnectAtOnce = grpc.WithConnectParams(grpc.ConnectParams{
+	Backoff: backoff.Config{BaseDelay: writeEvery, Multiplier: 1, MaxDelay: writeEvery}, MinConnectTimeout: settling,
+})
+
 // connect returns a client of an Etcd's Service or member, as root.
-func (h *history) connect(etcd, host string) *clientv3.Client {
-	config := clientv3.Config{Endpoints: []string{host + "." + h.namespace + ".svc:2379"}, Logger: zap.NewNop()}
+func (h *history) connect(etcd, host string, options ...grpc.DialOption) *clientv3.Client {
+	config := clientv3.Config{Endpoints: []string{host + "." + h.namespace + ".svc:2379"}, Logger: zap.NewNop(), DialOptions: options}
 	if h.security != plain {
 		secret, err := shared.Client().CoreV1().Secrets(h.namespace).Get(h.t.Context(), etcd+"-quorate-root", metav1.GetOptions{})
 		h.must(err)
@@ -230,6 +237,9 @@ func (h *history) notePossibleGap() {
 // idle watches the backup's list while nobody writes.
 func (h *history) idle() bool {
 	duration := time.Duration(4+h.random.IntN(12)) * time.Second
+	if h.isBrief {
+		duration = h.settings.interval
+	}
 	h.note("stay idle for %s", duration)
 	h.watchListFor(duration)
 	return true

@@ -9,4 +9,8 @@
 //	history_test.go   the table of actions, and the loop that draws them
 //	promises_test.go  the checks after each step
 //	external_test.go  the actions on a cluster outside Kubernetes
+//	writer_test.go    writes during a restore
+//	volumes_test.go   lost volumes
+//	watch_test.go     a slow watch
+//	prune_test.go     a pruning that does not depend on the length of a history
 package model

@@ -62,12 +62,14 @@ func externalActions() []action {
 		{"manager away", 3, (*history).withoutManager},
 		{"store away", 2, (*history).withoutStore},
 		{"snapshot", 6, (*history).takeSnapshot},
+		{"prune", 1, (*history).prune},
 		{"save", 12, func(h *history) bool { return h.saveAndCompare(h.anyListed) }},
 		{"save the latest", 5, func(h *history) bool { return h.saveAndCompare(h.latest) }},
 		{"save the default", 3, func(h *history) bool { return h.saveAndCompare(h.defaultSnapshot) }},
 		{"restore a saved file", 4, (*history).restoreSaved},
 		{"restore a raw snapshot", 5, (*history).restoreRaw},
 		{"wipe", 4, (*history).wipe},
+		{"slow watch", 2, (*history).slowDownWatch},
 		{"search the history", 3, (*history).searchHistory},
 		{"recreate the backup", 2, (*history).recreateBackup},
 		{"edit the backup", 3, (*history).editBackup},
@@ -79,12 +81,17 @@ func etcdActions() []action {
 		{"manager away", 3, (*history).withoutManager},
 		{"store away", 2, (*history).withoutStore},
 		{"snapshot", 6, (*history).takeSnapshot},
+		{"prune", 1, (*history).prune},
 		{"restore a time", 5, func(h *history) bool { return h.restore(h.listedTime) }},
 		{"restore a revision", 4, func(h *history) bool { return h.restore(h.listedRevision) }},
 		{"restore a snapshot", 2, func(h *history) bool { return h.restore(h.listedSnapshot) }},
 		{"restore the latest", 4, func(h *history) bool { return h.restore(h.latest) }},
 		{"restore the default", 2, func(h *history) bool { return h.restore(h.defaultSnapshot) }},
 		{"undo", 3, func(h *history) bool { return h.restore(func() *target { return h.undo }) }},
+		{"write during a restore", 4, (*history).restoreWhileWriting},
+		{"lose one volume", 3, (*history).loseOneVolume},
+		{"lose most volumes", 3, (*history).loseMostVolumes},
+		{"lose all volumes", 2, (*history).loseAllVolumes},
 		{"restore keys", 3, (*history).restoreKeys},
 		{"clone", 3, (*history).clone},
 		{"search the history", 5, (*history).searchHistory},
@@ -113,6 +120,8 @@ type tally struct {
 	restores int
 	// uncertain counts the restores and clones that had another access than their target, and warned of that.
 	uncertain int
+	// These count the objects that have left the bucket during the action "prune".
+	prunedSnapshots, prunedSegments int
 }
 
 // history is one user with one cluster, in a namespace and a store of their own.
@@ -125,6 +134,8 @@ type history struct {
 	broken map[promise]bool
 	// taken has the names of the actions so far.
 	taken map[string]bool
+	// isBrief leaves out the long waits.
+	isBrief bool
 
 	kind               backupKind
 	namespace, version string
@@ -140,6 +151,8 @@ type history struct {
 	// external is nil if the cluster is an Etcd.
 	external *etcdcluster.Cluster
 	ownCalls callCounter
+	// proxyURLs replace the external cluster's URLs in the backup's spec during a slow watch.
+	proxyURLs []string
 	// replacedCondition is the message of ClusterReplaced after the last replacement.
 	replacedCondition string
 
@@ -192,6 +205,34 @@ func play(t *testing.T, kind backupKind, seed uint64, total *tally, continues fu
 			h.checkPromises()
 		}
 	})
+}
+
+// playActions runs a history with one step for each named action. The seed draws only the details of the steps.
+func playActions(t *testing.T, kind backupKind, seed uint64, names ...string) (total tally) {
+	h := newHistory(t, kind, seed, &total)
+	h.isBrief = true
+	h.setUp()
+	h.settings.window = time.Hour // Otherwise, the speed of the machine would decide what expires.
+	h.applyBackup()
+	h.awaitRecording()
+	for _, name := range names {
+		h.step++
+		h.random = rand.New(rand.NewPCG(seed, uint64(h.step)))
+		h.takeNamed(name)
+		h.checkPromises()
+	}
+	return total
+}
+
+// takeNamed repeats an action until it is possible. The action may need other draws, or a change that is not listed yet.
+func (h *history) takeNamed(name string) {
+	actions := actionsOf(h.kind, h.security)
+	i := slices.IndexFunc(actions, func(a action) bool { return a.name == name })
+	h.must(require(i >= 0, "there is no action %q", name))
+	for attempt := 1; !actions[i].take(h); attempt++ {
+		h.must(require(attempt < 50, "the action %q is not possible", name))
+		h.awaitRecording()
+	}
 }
 
 func (h *history) takeOneOf(actions []action) {

@@ -64,21 +64,25 @@ metadata:
 provisioner: kubernetes.io/host-path
 `
 
-// fullLength is the number of steps in a history. CI plays at most fixedLength steps.
-const (
-	fullLength  = 80
-	fixedLength = 24
-)
+// fullLength is the number of steps in a history whose actions are drawn.
+const fullLength = 80
 
-// TestFixedSeeds plays the beginnings of two histories, or the whole histories of QUORATE_MODEL_SEEDS.
+// TestFixedSeeds plays two short histories with given actions, or the whole histories of QUORATE_MODEL_SEEDS.
 func TestFixedSeeds(t *testing.T) {
-	seeds, began := os.Getenv("QUORATE_MODEL_SEEDS"), time.Now()
+	seeds := os.Getenv("QUORATE_MODEL_SEEDS")
 	if seeds == "" {
-		until := func(limit time.Duration) func(int) bool {
-			return func(step int) bool { return step <= fixedLength && time.Since(began) < limit }
-		}
-		play(t, externalBackup, 3544, &tally{}, until(45*time.Second))
-		play(t, etcdBackup, 12, &tally{}, until(140*time.Second))
+		t.Run("external", func(t *testing.T) {
+			playActions(t, externalBackup, 3544, "write", "save", "wipe", "save", "restore a saved file")
+		})
+		t.Run("Etcd", func(t *testing.T) {
+			total := playActions(t, etcdBackup, 12,
+				"switch authentication", "compact", "one lease", "write", "idle", "recreate the backup", "write", "snapshot",
+				"switch authentication", "write", "delete", "one lease", "revoke", "search the history", "manager away",
+				"restore keys", "write", "restore a time", "prune")
+			if total.restores == 0 || total.prunedSnapshots == 0 || total.prunedSegments == 0 {
+				t.Errorf("want a completed restore, a pruned snapshot and a pruned segment, got %+v", total)
+			}
+		})
 		return
 	}
 	for text := range strings.SplitSeq(seeds, ",") {
@@ -92,6 +96,20 @@ func TestFixedSeeds(t *testing.T) {
 		}
 		play(t, kind, seed, &tally{}, func(step int) bool { return step <= fullLength })
 	}
+}
+
+// The actions of the next three tests are too rare for a short run of new seeds.
+
+func TestWritesDuringRestores(t *testing.T) {
+	playActions(t, etcdBackup, 2, "write", "snapshot", "write during a restore", "undo")
+}
+
+func TestLostVolumes(t *testing.T) {
+	playActions(t, etcdBackup, 1, "one lease", "change a user", "lose one volume", "lose most volumes", "lose all volumes")
+}
+
+func TestSlowWatch(t *testing.T) {
+	playActions(t, externalBackup, 5, "write", "slow watch", "prune", "save the latest")
 }
 
 func TestNewSeeds(t *testing.T) { playNewSeeds(t, etcdBackup) }

@@ -38,6 +38,12 @@ const (
 	listedIsSaved      promise = "what was listed can be saved"
 	revisionRises      promise = "a saved file starts compacted, above every revision so far"
 	replacedIsExact    promise = "each restore or wipe of an external cluster is reported, and nothing else"
+	undoHasEveryWrite  promise = "a safety snapshot has every write that the old cluster acknowledged"
+	newWritesStay      promise = "every write stays that is acknowledged once the restored cluster serves"
+	memberIsReplaced   promise = "a member that loses its volume is replaced by a voter with every key"
+	recoveryKeepsAll   promise = "a quorum recovery keeps all that the surviving member had"
+	noStaleTime        promise = "no time is listed at which the watch was far behind"
+	slowWatchHasNoGap  promise = "a slow watch loses no revision"
 )
 
 // settling is how long a status may take to show a change, including a new manager's election.
@@ -128,10 +134,13 @@ func (h *history) checkList() {
 
 // checkContents reads one listed state. That resolves and replays a target, in a fraction of the time of a restore.
 func (h *history) checkContents() {
-	t := h.anyListed()
-	if t == nil {
-		return
+	if t := h.anyListed(); t != nil {
+		h.readAndCompare(exactKeys, t)
 	}
+}
+
+// readAndCompare breaks a promise unless the backup has the keys of a target.
+func (h *history) readAndCompare(p promise, t *target) {
 	out, err := h.quorate("backup get %s %s --prefix / -o json", backupName, t.flags("--", ""))
 	if err != nil {
 		h.fail(listedIsRead, "%v", err)
@@ -145,7 +154,7 @@ func (h *history) checkContents() {
 		h.must(err)
 		got[r.Key] = entry{r.Value, lease}
 	}
-	h.matching(t, got, moment.keys)
+	h.matching(p, t, got, moment.keys)
 }
 
 // checkRecorded returns an error unless the backup is healthy, and lists the cluster's current revision.
@@ -247,7 +256,7 @@ func (h *history) checkPruned(since time.Time) {
 			if isUnlisted && modified.Before(cutoff) && !h.disturbed.covers(modified) {
 				return fmt.Errorf("%s is in the bucket, and is not listed", name)
 			}
-			if strings.HasPrefix(name, "changes-") && modified.After(created) && modified.Before(base) {
+			if isSegment(name) && modified.After(created) && modified.Before(base) {
 				expired = append(expired, name)
 			}
 		}

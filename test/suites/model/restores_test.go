@@ -25,20 +25,34 @@ func (h *history) restore(choose func() *target) bool {
 	undo := pick(h, "--without-undo", "", "", "")
 	old, began := h.timeline.current(), time.Now()
 	isRecorded := h.checkRecorded(h.list()) == nil
-	out, err := h.runRestore(t.flags("--to-", "--snapshot=") + " " + undo)
-	if err != nil && out.says("would disable authentication") && old.wasEverClosed() {
-		h.note("paused, because the plan did not know of the authentication")
-		_, advice, _ := strings.Cut(out.stderr, "would disable authentication")
-		out, err = h.runRestore(advisedTarget.FindString(advice) + " " + undo)
-	}
+	out, err := h.restoreTarget(t, undo)
 	if err != nil {
 		h.checkRefusal(t, isRecorded, out, err)
 		return true
 	}
-	h.tally.restores++
 	h.reconnect()
-	restored := h.readEpoch(h.client, old.etcd, began)
-	h.note("the cluster has %d keys at revision %d, and the access %+v", len(restored.initial), restored.first, restored.access())
+	h.addRestored(t, h.readEpoch(h.client, old.etcd, began), out)
+	if undo == "" {
+		h.undo = &target{snapshot: h.awaitSafetySnapshot(), moments: []moment{{old, old.revision(), period{began, began}}}}
+	}
+	return true
+}
+
+// restoreTarget follows the advice of an operation that is paused because of authentication.
+func (h *history) restoreTarget(t *target, flags string) (output, error) {
+	out, err := h.runRestore(t.flags("--to-", "--snapshot=") + " " + flags)
+	if err != nil && out.says("would disable authentication") && h.timeline.current().wasEverClosed() {
+		h.note("paused, because the plan did not know of the authentication")
+		_, advice, _ := strings.Cut(out.stderr, "would disable authentication")
+		return h.runRestore(advisedTarget.FindString(advice) + " " + flags)
+	}
+	return out, err
+}
+
+// addRestored checks the cluster that a restore has started, and makes that cluster the current one.
+func (h *history) addRestored(t *target, restored *epoch, out output) {
+	h.tally.restores++
+	old := h.timeline.current()
 	isEarlierState := slices.ContainsFunc(t.moments, func(m moment) bool { return m.epoch != old && maps.Equal(m.keys(), restored.initial) })
 	if t.isImplicit() && !isEarlierState && h.isEmptySuccessor() {
 		h.fail(noEmptySuccessor, "the restore has completed with %d keys of the new Etcd", len(restored.initial))
@@ -46,17 +60,20 @@ func (h *history) restore(choose func() *target) bool {
 	if old.access().closed && !restored.access().closed && !out.says("Authentication may be disabled") {
 		h.fail(staysClosed, "authentication is off, and the plan has not said so")
 	}
+	h.addSuccessor(restored)
+	h.checkRestored(t, restored, out)
+	h.checkDeclaredUsers(h.client)
+}
+
+// addSuccessor continues the timeline after a restore or a quorum recovery, neither of which may repeat a revision.
+func (h *history) addSuccessor(restored *epoch) {
+	old := h.timeline.current()
+	h.note("the cluster has %d keys at revision %d, and the access %+v", len(restored.initial), restored.first, restored.access())
 	h.must(require(restored.first > old.revision(), "the revision went from %d to %d", old.revision(), restored.first))
 	for _, s := range h.ledger.snapshots {
 		h.must(require(restored.first > s.Revision || !s.isRetained(), "snapshot %s already has revision %d", s.Name, s.Revision))
 	}
 	h.timeline = append(h.timeline, restored)
-	h.checkRestored(t, restored, out)
-	h.checkDeclaredUsers(h.client)
-	if undo == "" {
-		h.undo = &target{snapshot: h.awaitSafetySnapshot(), moments: []moment{{old, old.revision(), period{began, began}}}}
-	}
-	return true
 }
 
 // runRestore sometimes restarts the manager while the command runs.
@@ -92,6 +109,12 @@ func (h *history) checkRefusal(t *target, isRecorded bool, out output, err error
 	}
 }
 
+// isUnrestoredSuccessor reports whether the Etcd was recreated, and was not restored since.
+func (h *history) isUnrestoredSuccessor() bool {
+	e := h.timeline.current()
+	return e.etcd > 0 && e.first == 1
+}
+
 // isEmptySuccessor reports whether the Etcd was never restored since it replaced one whose keys are in the backup.
 func (h *history) isEmptySuccessor() bool {
 	e := h.timeline.current()
@@ -116,17 +139,17 @@ func (h *history) awaitSafetySnapshot() (name string) {
 }
 
 // matching returns the moments of a target that have the given keys, and reports if there are none.
-func (h *history) matching(t *target, got keys, want func(moment) keys) []moment {
+func (h *history) matching(p promise, t *target, got keys, want func(moment) keys) []moment {
 	found := slices.DeleteFunc(slices.Clone(t.moments), func(m moment) bool { return !maps.Equal(got, want(m)) })
 	if last := t.moments[len(t.moments)-1]; len(found) == 0 {
-		h.fail(exactKeys, "%s, compared with revision %d: %s", t.flags("", ""), last.revision, difference(got, want(last)))
+		h.fail(p, "%s, compared with revision %d: %s", t.flags("", ""), last.revision, difference(got, want(last)))
 	}
 	return found
 }
 
 // checkRestored compares a new cluster with its target. shown is all that the user was shown about the restore.
 func (h *history) checkRestored(t *target, got *epoch, shown output) {
-	moments := h.matching(t, got.initial, moment.keys)
+	moments := h.matching(exactKeys, t, got.initial, moment.keys)
 	if len(moments) == 0 {
 		return
 	}
@@ -203,7 +226,7 @@ func (h *history) restoreKeys() bool {
 		return true
 	}
 	got, response := h.readKeys(h.client)
-	h.matching(t, got, func(m moment) keys { return withRestoredKeys(e.keys(), m.keys(), prefix, overwrite) })
+	h.matching(exactKeys, t, got, func(m moment) keys { return withRestoredKeys(e.keys(), m.keys(), prefix, overwrite) })
 	// How the operation divides the keys into transactions is its own choice.
 	for e.revision() < response.Header.Revision {
 		written := keys{}
@@ -242,7 +265,7 @@ func (h *history) clone() bool {
 	limit := 2 * time.Minute
 	switch {
 	case time.Since(t.time) > storeLag:
-	case h.settings.window > 2*storeLag && h.step > fixedLength && h.oneIn(3):
+	case h.settings.window > 2*storeLag && !h.isBrief && h.oneIn(4):
 		limit += storeLag
 	default:
 		h.write() // The next upload ends the lag, so that the history need not wait for it.

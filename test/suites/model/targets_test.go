@@ -70,7 +70,11 @@ func (h *history) listedTime() *target {
 	}
 	s := pick(h, append(spans, spans[len(spans)-1])...)
 	at := time.Unix(h.between(s.From.Unix(), s.To.Unix()), 0)
-	return h.withBaseIfEarlier(&target{time: at, moments: s.epoch.during(period{at.Add(-arrival), at})})
+	return h.withBaseIfEarlier(timeTarget(s.epoch, at))
+}
+
+func timeTarget(e *epoch, at time.Time) *target {
+	return &target{time: at, moments: e.during(period{at.Add(-arrival), at})}
 }
 
 func (h *history) listedRevision() *target {

@@ -123,7 +123,11 @@ func (h *history) clusterFields() string {
 	if h.external == nil {
 		return fmt.Sprintf("etcdRef: {name: %s}", etcdName)
 	}
-	fields := fmt.Sprintf("endpoints: ['%s']", strings.Join(clientURLs(h.external.Running()), "', '"))
+	urls := h.proxyURLs
+	if urls == nil {
+		urls = clientURLs(h.external.Running())
+	}
+	fields := fmt.Sprintf("endpoints: ['%s']", strings.Join(urls, "', '"))
 	if h.security == byPassword {
 		fields += ", credentialsRef: {name: login}"
 	}
@@ -162,11 +166,16 @@ func (h *history) editBackup() bool {
 	if h.settings == old {
 		return false
 	}
+	h.applySettings(old)
+	return true
+}
+
+// applySettings applies the backup after its settings have changed.
+func (h *history) applySettings(old settings) {
 	h.applyBackup()
 	// The manager may have pruned with the old settings until now.
 	h.list()
 	h.ledger.expire(old, h.timeline.current().etcd, time.Now())
-	return true
 }
 
 func (h *history) recreateBackup() bool {
