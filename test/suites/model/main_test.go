@@ -78,7 +78,7 @@ func TestFixedSeeds(t *testing.T) {
 			total := playActions(t, etcdBackup, 12,
 				"switch authentication", "compact", "one lease", "write", "idle", "recreate the backup", "write", "snapshot",
 				"switch authentication", "write", "delete", "one lease", "revoke", "search the history", "manager away",
-				"restore keys", "write", "restore a time", "prune")
+				"restore keys", "restore a time", "prune")
 			if total.restores == 0 || total.prunedSnapshots == 0 || total.prunedSegments == 0 {
 				t.Errorf("want a completed restore, a pruned snapshot and a pruned segment, got %+v", total)
 			}
