@@ -17,5 +17,5 @@ spec:
   objectStore:
     endpoint: https://s3.example.com
     bucket: backups
-    prefix: orders
+    prefix: prod-eu-1/default/orders
     credentialsRef: {name: store}

@@ -21,5 +21,5 @@ spec:
   objectStore:
     endpoint: https://s3.example.com
     bucket: backups
-    prefix: control-plane
+    prefix: prod-eu-1/control-plane
     credentialsRef: {name: store}

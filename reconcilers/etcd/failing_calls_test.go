@@ -9,7 +9,6 @@ import (
 	goruntime "runtime"
 	"strings"
 	"sync"
-	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -23,6 +22,8 @@ import (
 // failingCalls fails one call in each reconcile, until every call has failed once in every stage of the work.
 // A short run fails the member list in every stage, and each call of package recovery once for each place that makes it.
 type failingCalls struct {
+	isShort bool
+
 	mu sync.Mutex
 	// failed outlasts a life, because a tolerated failure lets the work leave a stage before its later calls have failed.
 	failed map[string]bool
@@ -65,7 +66,7 @@ func (c *failingCalls) fail(call string) error {
 	}
 	c.seen[call]++
 	key := fmt.Sprintf("%s, call %d (%s)", call, c.seen[call], c.stage)
-	if testing.Short() && call != listMembers {
+	if c.isShort && call != listMembers {
 		if caller, isKnown := recoveryCaller(); isKnown {
 			c.caller = caller
 		}

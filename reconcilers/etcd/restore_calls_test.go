@@ -209,8 +209,10 @@ func (r *failingRestore) advanceUntil(what string, isDone func() bool) {
 }
 
 // failEachCall plays lives until no call is left to fail, and returns the last life, which had no failure.
-func failEachCall(t *testing.T, start func(*testing.T, *failingCalls) *failingRestore, play func(*failingRestore)) *failingRestore {
-	calls := &failingCalls{failed: map[string]bool{}}
+func failEachCall(
+	t *testing.T, isShort bool, start func(*testing.T, *failingCalls) *failingRestore, play func(*failingRestore),
+) *failingRestore {
+	calls := &failingCalls{isShort: isShort, failed: map[string]bool{}}
 	for lives := 1; ; lives++ {
 		before, r := len(calls.failed), start(t, calls)
 		play(r)
@@ -235,7 +237,7 @@ func TestRestoresOutlastEachFailedCall(t *testing.T) {
 		"restoreFrom": {failingRestoreFrom, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			last := failEachCall(t, c.start, func(r *failingRestore) {
+			last := failEachCall(t, testing.Short(), c.start, func(r *failingRestore) {
 				r.advanceUntil("the end", func() bool {
 					return r.etcd().Status.Recovery == nil && !r.d.frozen && (r.isPaused() || r.isCommitted() && r.isReady())
 				})
@@ -252,7 +254,7 @@ func TestRestoresOutlastEachFailedCall(t *testing.T) {
 }
 
 func TestOldClusterReturnsDespiteEachFailedCall(t *testing.T) {
-	failEachCall(t, failingSeededRestore, func(r *failingRestore) {
+	failEachCall(t, testing.Short(), failingSeededRestore, func(r *failingRestore) {
 		r.op.Spec.Restore.WithoutUndo, r.isSpared = false, true
 		r.advanceUntil("the stop of the members", r.hasStoppedMembers)
 		r.helperFailure = "wrong checksum"
@@ -289,7 +291,7 @@ func TestFailedCallHidesNoObstacle(t *testing.T) {
 		}},
 	} {
 		t.Run(want, func(t *testing.T) {
-			last := failEachCall(t, c.start, func(r *failingRestore) {
+			last := failEachCall(t, testing.Short(), c.start, func(r *failingRestore) {
 				if r.op != nil && r.op.Spec.Restore != nil { // The next reconcile would stop the members, so no check gets a second chance.
 					r.passUntil("the last check", func() bool { return one[*corev1.Pod](r.apiStore, r.names.StoreCheckPod()) != nil })
 				}
