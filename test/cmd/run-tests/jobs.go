@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -121,6 +122,9 @@ func goTestArgs(job tiers.Job, flags []string) []string {
 		// These tests run programs that Go's test cache knows nothing of. The servers that they
 		// start would use much more memory with the compiler's GOGC.
 		args = append(args, "-count=1", "-parallel=4", "-exec="+withoutGOGC)
+	} else {
+		// Many packages wait for the disk or for a timeout, which would leave a core idle.
+		args = append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+1))
 	}
 	args = append(args, flags...) // Of two flags with one name, the last counts.
 	if len(job.Tests) > 0 {

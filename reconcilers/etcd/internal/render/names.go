@@ -195,13 +195,13 @@ func (n Names) ServiceURL() string { return urlOf(n.clientScheme(), n.ServiceHos
 func (n Names) Slots(size int) []guard.Own {
 	out := make([]guard.Own, size)
 	for i := range out {
-		out[i] = n.Slot(i)
+		out[i] = Slot(n, i)
 	}
 	return out
 }
 
 // Slot returns the name and the peer URL that a member with this ordinal has.
-func (n Names) Slot(ordinal int) guard.Own {
+func Slot(n Names, ordinal int) guard.Own {
 	name := n.Pod(ordinal)
 	return guard.Own{Ordinal: ordinal, Name: name, PeerURLs: []string{n.PeerURL(name)}}
 }

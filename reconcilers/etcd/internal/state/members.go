@@ -19,7 +19,7 @@ const MaxMembers = 20
 // Member returns the member of an ordinal from the member list.
 func (s *Observed) Member(ordinal int) (_ guard.Member, listed bool) {
 	if s.View != nil {
-		if found := guard.OwnMembers(s.View.Members, []guard.Own{s.Names.Slot(ordinal)}); len(found) > 0 {
+		if found := guard.OwnMembers(s.View.Members, []guard.Own{render.Slot(s.Names, ordinal)}); len(found) > 0 {
 			return found[0], true
 		}
 	}
