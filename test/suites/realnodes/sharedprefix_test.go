@@ -26,6 +26,8 @@ func TestTwoBackupsShareAPrefix(t *testing.T) {
 	small, large := ordersIn(t, "small"), ordersIn(t, "large")
 	writeRepeatedly(t, large, "/filler", strings.Repeat("x", 1_000_000), 30)
 	startStore(t)
+	address := kubectl(t, "get", "pod/store", "-o", "jsonpath={.status.podIP}") // The CLI runs where no Service name resolves.
+	sharedStore := strings.Replace(store, "store.default.svc", address, 1)
 	for _, e := range []realnode.Etcd{small, large} {
 		identity, err := age.GenerateX25519Identity()
 		must(t, err)
@@ -37,7 +39,7 @@ func TestTwoBackupsShareAPrefix(t *testing.T) {
 		kubectlInput(t, `apiVersion: quorate.dev/v1alpha1
 kind: EtcdBackup
 metadata: {name: minutely}
-spec: {etcdRef: {name: orders}, schedule: "* * * * *", `+store+`}`, "-n", e.Namespace, "apply", "-f", "-")
+spec: {etcdRef: {name: orders}, schedule: "* * * * *", `+sharedStore+`}`, "-n", e.Namespace, "apply", "-f", "-")
 	}
 	ctx := within(t, (ticks+3)*time.Minute)
 	seconds, contested := map[int64]bool{}, 0
