@@ -335,7 +335,7 @@ func (s saved) print(w io.Writer, output string) error {
 	}
 	text := "# The snapshot lists no members, so this command restores a single member on localhost.\n"
 	if s.Commands[0].Member != "" {
-		text = "# Stop all members, run each command on its member with this same file, and start etcd on the new data directories.\n" +
+		text = "# Run each command on its member with this same file. When all have succeeded, stop all members, and start them on the new data.\n" +
 			"# The members are those of " + s.Snapshot + ". If they have changed since, edit the commands.\n"
 	}
 	for _, c := range s.Commands {

@@ -56,6 +56,9 @@ func warnOfProblems(w io.Writer, index *changes.Index) {
 	for _, problem := range index.Problems() {
 		fmt.Fprintf(w, "Warning: %s.\n", problem.Message)
 	}
+	if until := index.NamesakeUntil(); !until.IsZero() {
+		fmt.Fprintf(w, "Warning: the prefix has data, up to %s, of a cluster with this name and another identity.\n", conditions.Time(until))
+	}
 }
 
 // defaultPeriod keeps a search from downloading every snapshot of a long retention.

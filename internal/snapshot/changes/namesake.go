@@ -60,8 +60,11 @@ func (x *Index) judgeClaims(l Listing) (rejected []Problem, namesakeUntil time.T
 	return newestProblems(rejected), namesakeUntil
 }
 
-// isNamesake reports whether a source belongs to another cluster, which has run beside the owner's. A cluster with a new
-// key keeps its UID, a moved or adopted one keeps its cluster ID, and a recreated one begins after the last trusted state.
+// NamesakeUntil returns the time of the newest object that is ignored as that of another cluster with the owner's name, or zero.
+func (x *Index) NamesakeUntil() time.Time { return x.namesakeUntil }
+
+// isNamesake reports whether a source belongs to another cluster, which has run before or beside the owner's. A cluster with a
+// new key keeps its UID, a moved or adopted one keeps its cluster ID, and a recreated one begins after the last trusted state.
 // trusted has the time of each trusted source's last state.
 func (x *Index) isNamesake(source sourceID, claims map[sourceID]claim, trusted map[sourceID]time.Time) bool {
 	hasOverlapped := false

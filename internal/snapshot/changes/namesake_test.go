@@ -40,6 +40,9 @@ func TestLatestBesideObjectsOfAnotherKey(t *testing.T) {
 			} else {
 				other.describe(50)
 			}
+			if x := w.index(); len(x.Problems()) == 0 && !x.NamesakeUntil().Equal(at(50)) {
+				t.Errorf("%s, continuous %t: the index does not report the other key's objects", name, isContinuous)
+			}
 			p, err := w.Resolve(t.Context(), toLatest)
 			warnings := strings.Join(p.Warnings(), " ")
 			if !errors.Is(err, c.want) || err == nil && (p.Revision != 40 || !strings.Contains(warnings, "later data, up to "+stamp(at(50)))) {

@@ -104,7 +104,8 @@ func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 	b.update(func(s *buildState) { s.resolved, s.step = resolved.DeepCopy(), "" })
 	built, err := b.archive.Derive(ctx, point, b.derivation)
 	if errors.Is(err, store.ErrDenied) {
-		err = fmt.Errorf("the snapshot of %s has to be stored in the bucket, so a target needs credentials that can write there. With read-only credentials, name a snapshot instead: %w", resolved, err)
+		err = fmt.Errorf("the snapshot of %s has to be stored in the bucket, so a target needs credentials that can write there. "+
+			"With read-only credentials, name a snapshot instead, which leaves out the changes recorded after it: %w", resolved, err)
 	}
 	resolved.Snapshot = v1alpha1.SnapshotName(built.Name)
 	if built.Derived != nil {
