@@ -2,9 +2,11 @@ package backup
 
 import (
 	"context"
+	"maps"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -50,6 +52,32 @@ func TestSnapshotsDuringADispute(t *testing.T) {
 		pinned, err := c.pinned(t.Context())
 		if listed := c.seen.snapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed || listed[1].DataDisputed {
 			t.Errorf("disputed: %t: pinned %v, listed %+v: %v", disputed, pinned, listed, err)
+		}
+	}
+}
+
+// A restore that has failed is Paused, and the user needs its snapshot for another attempt.
+func TestRestorePinsItsSnapshotUntilItIsCompleted(t *testing.T) {
+	w, hourly := newWorld(t), v1alpha1.LocalRef{Name: "hourly"}
+	all := map[string]bool{"named": true, "base": true, "derived": true}
+	for phase, want := range map[v1alpha1.OperationPhase]map[string]bool{
+		"":                      all,
+		v1alpha1.PhasePending:   all,
+		v1alpha1.PhaseRunning:   all,
+		v1alpha1.PhaseHeld:      all,
+		v1alpha1.PhasePaused:    {"named": true},
+		v1alpha1.PhaseCompleted: {},
+	} {
+		op := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Name: "rewind"}}
+		op.Spec.Restore = &v1alpha1.SnapshotChoice{BackupRef: hourly, Snapshot: "named"}
+		op.Status.Phase, op.Status.ResolvedTarget = phase, &v1alpha1.ResolvedTarget{BaseSnapshot: "base", Snapshot: "derived"}
+		another := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Name: "another"}}
+		another.Spec.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "daily"}, Snapshot: "another"}
+		w.r.Live = fake.NewClientBuilder().WithScheme(w.r.Client.Scheme()).WithObjects(op, another).Build()
+		c := w.r.newCycle(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}).subject.(*etcdSubject)
+		c.etcd, c.seen = &v1alpha1.Etcd{}, &Catalog{}
+		if pinned, err := c.pinned(t.Context()); err != nil || !maps.Equal(pinned, want) {
+			t.Errorf("phase %q: pinned %v (%v), want %v", phase, pinned, err, want)
 		}
 	}
 }

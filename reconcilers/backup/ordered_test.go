@@ -32,6 +32,10 @@ func TestRemovesNothingThatARestoreNeeds(t *testing.T) {
 	w.stored = nil
 	w.reconcile()
 	w.lists("etcd-20300102T140100Z.snapshot.age", noon)
+	op.Status.Phase = v1alpha1.PhasePaused
+	must(t, w.api.Update(t.Context(), op))
+	w.reconcile()
+	w.lists("etcd-20300102T140100Z.snapshot.age", noon)
 	op.Status.Phase = v1alpha1.PhaseCompleted
 	if err := w.api.Update(t.Context(), op); err != nil {
 		t.Fatal(err)

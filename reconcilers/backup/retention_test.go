@@ -168,3 +168,26 @@ func TestTalosRestoreThatRevertsKeepLeavesAWeek(t *testing.T) {
 		t.Errorf("after a week, %v are left", w.listed())
 	}
 }
+
+// The week begins when the revision falls, because the cluster may have been down for longer than a week before.
+func TestLastSnapshotBeforeTheRevisionFellStaysForAWeek(t *testing.T) {
+	for name, c := range map[string]struct {
+		gap, elapsed time.Duration
+		nextRevision int64
+		stays        bool
+	}{
+		"after a short gap":       {gap: time.Hour, nextRevision: 99, stays: true},
+		"after a long outage":     {gap: 30 * day, nextRevision: 1, stays: true},
+		"at the end of the week":  {gap: time.Hour, elapsed: 7*day - time.Second, nextRevision: 1, stays: true},
+		"after the week":          {gap: time.Hour, elapsed: 7 * day, nextRevision: 1},
+		"the revision is equal":   {gap: time.Hour, nextRevision: 100},
+		"the revision is unknown": {gap: time.Hour},
+	} {
+		last, next := verifiedAt(start.Add(-c.gap)), verifiedAt(start)
+		last.Revision, next.Revision = 100, c.nextRevision
+		surplus := Catalog{Whole: []Entry{next, last}}.surplus(1, v1alpha1.KeepPolicy{}, start.Add(c.elapsed))
+		if stays := !slices.ContainsFunc(surplus, func(e Entry) bool { return e.Name == last.Name }); stays != c.stays {
+			t.Errorf("%s: the snapshot stays: %t, want %t", name, stays, c.stays)
+		}
+	}
+}
