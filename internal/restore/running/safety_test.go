@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/talos"
 )
 
 // fakeSafety records its calls. catchUp runs before the writes are stopped, and during afterwards.
@@ -189,6 +191,37 @@ func TestFailedFinalSnapshotStartsAgain(t *testing.T) {
 				const want = "catch up, finalize, catch up, finalize, supersede first, close"
 				if calls, warning := strings.Join(safety.calls, ", "), got.Marker.Pinned.UndoWarning; c.want == Done && (calls != want || warning != "") {
 					t.Errorf("got the calls %q and the warning %q, want %q and no warning", calls, warning, want)
+				}
+			})
+		})
+	}
+}
+
+// etcd runs until the resets take effect, and no snapshot would have the writes that it acknowledged meanwhile.
+func TestTerminatedJobResumesWritesOnlyIfNoResetWasAccepted(t *testing.T) {
+	for accepted := range 4 {
+		t.Run(fmt.Sprint(accepted, " of 3"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPlay()
+				p.undo = true
+				p.begin()
+				for _, n := range p.w.nodes[accepted:p.planes] {
+					n.says = map[string][]error{"Reset": {talos.ErrNotReady}}
+				}
+				// The fake clock advances only once the job has requested the resets and waits.
+				ctx, cancel := context.WithTimeoutCause(t.Context(), time.Millisecond, ErrEnding)
+				defer cancel()
+				job := p.second(p.desk.id, false)
+				job.Safety = &saver{p: job.Nodes.(*process)}
+				got, err := job.Run(ctx)
+				wiping := slices.DeleteFunc(slices.Clone(p.w.nodes), func(n *machine) bool { return n.wipeAt.IsZero() })
+				if got.Outcome != "" || len(wiping) != accepted {
+					t.Fatalf("got %q (%v) after %d resets, want an interruption after %d", got.Outcome, err, len(wiping), accepted)
+				}
+				stored, _ := restore.Decode(p.w.store.objects[restore.MarkerName].data)
+				resumed, warning := !p.w.writes.frozen, stored.Pinned.UndoWarning
+				if want := accepted == 0; resumed != want || (warning != "") != want {
+					t.Errorf("the writes are resumed: %t, with the warning %q; want resumed writes and a warning: %t", resumed, warning, want)
 				}
 			})
 		})
