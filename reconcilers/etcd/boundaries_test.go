@@ -179,6 +179,48 @@ func TestWhenATerminatingVolumeIsRetained(t *testing.T) {
 	}.check(t, func(l *life, f *features) string { return l.effectsOf(f.volumes.RetainVolumes) })
 }
 
+// A recovery stops the pods unless it gets this error, and Kubernetes then deletes a volume that is not retained.
+func TestWhenARecoveryLearnsOfAFailedRetention(t *testing.T) {
+	refused := func(verb string) boundary {
+		return func(l *life, _ *state.Observed) { l.apiStore.forbiddenForVolumes = verb }
+	}
+	recovering := allOf(noList, recoveryWithout("main-1"))
+	boundaryCases[bool]{
+		"the volume is retained":       {given(recovering, pvcDeleted(2)), false},
+		"the volume cannot be read":    {given(recovering, pvcDeleted(2), refused("get")), true},
+		"the volume cannot be patched": {given(recovering, pvcDeleted(2), refused("patch")), true},
+		"the volume is abandoned":      {given(recovering, pvcDeleted(1), refused("patch")), false},
+	}.check(t, func(l *life, f *features) bool {
+		noError(t, f.recovery.KeepVolumes(t.Context()))
+		l.apiStore.forbiddenForVolumes = ""
+		return f.recovery.RetentionError() != nil
+	})
+}
+
+func TestWhatIsRecordedOfALog(t *testing.T) {
+	written := func(l *life, _ *state.Observed) { l.diskOf(2).term, l.diskOf(2).index = 4, 50 }
+	foreign := func(l *life, _ *state.Observed) { l.diskOf(2).cluster++ }
+	boundaryCases[v1alpha1.MemberDisk]{
+		"this cluster's log":    {given(written), v1alpha1.MemberDisk{Name: "main-2", State: v1alpha1.DiskLog, Term: 4, Index: 50}},
+		"another cluster's log": {given(written, foreign), v1alpha1.MemberDisk{Name: "main-2", State: v1alpha1.DiskUnknown}},
+	}.check(t, func(_ *life, f *features) v1alpha1.MemberDisk { return f.volumes.Remote.Disk(t.Context(), 2) })
+}
+
+func TestWhenAScaleInRemovesAMember(t *testing.T) {
+	toOne := allOf(specReplicas(1), func(l *life, s *state.Observed) { l.etcd().Spec.Replicas = s.Etcd.Spec.Replicas })
+	boundaryCases[string]{
+		"all are healthy":                  {given(toOne), "remove main-2"},
+		"the remaining pod stops":          {given(toOne, podStopping(0)), ""},
+		"a surplus pod stops":              {given(toOne, podStopping(1)), ""},
+		"a surplus member has stopped":     {given(toOne, podStopping(1), memberDown(1)), "remove main-1"},
+		"the remaining member is down":     {given(toOne, memberDown(0)), ""},
+		"the remaining PVC is Terminating": {given(toOne, pvcDeleted(0)), ""},
+	}.check(t, func(l *life, f *features) string {
+		noError(t, f.membership.RecordScaleOperation(t.Context()))
+		return l.effectsOf(f.membership.ScaleIn)
+	})
+}
+
 func TestWhenAMemberWithATerminatingPVCIsRemoved(t *testing.T) {
 	boundaryCases[string]{
 		"the others are healthy": {given(pvcDeleted(1)), "remove main-1"},

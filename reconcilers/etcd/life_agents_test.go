@@ -71,6 +71,7 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 		if disk.member != 0 {
 			answer["state"], answer["clusterID"] = rejoin.HasWAL, disk.cluster
+			answer["term"], answer["index"] = disk.term, disk.index
 		}
 	}
 	recorder := httptest.NewRecorder()

@@ -45,6 +45,8 @@ type apiStore struct {
 	quotaErr error
 	// podErr is the answer to the creation of a pod.
 	podErr error
+	// forbiddenForVolumes is the verb, get or patch, that is refused for PersistentVolumes.
+	forbiddenForVolumes string
 	// spareNodes are listed as long as no Node is stored.
 	spareNodes func() []corev1.Node
 	// writing is held by Create and Delete, which the reconciler calls for several pods at once.
@@ -96,6 +98,9 @@ func gone(o client.Object) error {
 }
 
 func (s *apiStore) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	if _, ok := into.(*corev1.PersistentVolume); ok && s.forbiddenForVolumes == "get" {
+		return apierrors.NewForbidden(corev1.Resource("persistentvolumes"), key.Name, errors.New("the role lacks this verb"))
+	}
 	o, ok := s.objects[keyOf(into, key.Name)]
 	if !ok {
 		return gone(into)
@@ -199,6 +204,9 @@ func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _
 		stored.Spec.Resources, stored.Status.Capacity = *claim.Spec.Resources.DeepCopy(), claim.Spec.Resources.Requests.DeepCopy()
 	}
 	if volume, ok := o.(*corev1.PersistentVolume); ok {
+		if s.forbiddenForVolumes == "patch" {
+			return apierrors.NewForbidden(corev1.Resource("persistentvolumes"), volume.Name, errors.New("the role lacks this verb"))
+		}
 		have.(*corev1.PersistentVolume).Spec = *volume.Spec.DeepCopy()
 	}
 	if set, ok := o.(*appsv1.StatefulSet); ok {

@@ -101,6 +101,8 @@ type played struct {
 	hasOldAgent  bool
 	// port is the one for clients that etcd was last configured with.
 	port string
+	// term and index are those of the last entry in the log.
+	term, index uint64
 }
 
 // classes are the StorageClasses that exist; the first is the default one.
