@@ -235,7 +235,7 @@ test-oldest test-newest: tools
 		./suites/etcd ./suites/talosmachine ./suites/talosrestore
 
 STORE_TARGETS := test-minio test-garage test-seaweedfs test-ceph
-STORE_TESTS   := Contract|SignedLinks|ObjectsAreLocked|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
+STORE_TESTS   := Contract|ConditionOfAnUpload|SignedLinks|ObjectsAreLocked|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
 
 .PHONY: $(STORE_TARGETS)
 test-minio: ## Test the store's contract, backups and restores against MinIO, with Object Lock and encryption (needs micromamba)

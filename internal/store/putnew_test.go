@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -64,4 +65,23 @@ func TestPutNewRecognizesItsOwnObject(t *testing.T) {
 	m.set(overtakenBy(m, "ours", faithful))
 	_, err := store.PutNew(t.Context(), mustOpen(t, o), "a", strings.NewReader("ours"))
 	expect(t, "put", err, nil)
+}
+
+func TestPutNewInAFolder(t *testing.T) {
+	s, err := store.NewFolder(t.TempDir())
+	expect(t, "open", err, nil)
+	contents := strings.Split("abcdefghij", "")
+	errs := parallel.Map(contents, func(content string) error {
+		_, err := store.PutNew(t.Context(), s, "a", strings.NewReader(content))
+		return err
+	})
+	stored, _, err := store.ReadSmall(t.Context(), s, "a")
+	expect(t, "read", err, nil)
+	for i, content := range contents {
+		if content == string(stored) {
+			expect(t, "the fastest writer", errs[i], nil)
+		} else {
+			expect(t, "a slower writer", errs[i], store.ErrExists)
+		}
+	}
 }

@@ -21,7 +21,6 @@ func Contract(t *testing.T, open func(*testing.T) store.Store) {
 		{"conditions hold", probes},
 		{"of ten that create one wins", racesToCreate},
 		{"of ten that replace one wins", racesToReplace},
-		{"of two that upload one wins", racesToUpload},
 	})
 }
 
@@ -94,11 +93,14 @@ func puts(t *testing.T, s store.Store) {
 	}
 }
 
-// uploadSizes are sent in one request, and in parts.
-var uploadSizes = []int{1, 8<<20 + 1}
+// Sizes of uploads that are sent in one request, and in parts.
+const (
+	ShortUpload = 1
+	LongUpload  = 8<<20 + 1
+)
 
 func putsNew(t *testing.T, s store.Store) {
-	for _, size := range uploadSizes {
+	for _, size := range []int{ShortUpload, LongUpload} {
 		name, content := strconv.Itoa(size), pattern(size)
 		_, err := store.PutNew(t.Context(), s, name, bytes.NewReader(content))
 		want(t, "put to a free name", err, nil)

@@ -1,15 +1,15 @@
 package storetest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
-	"slices"
+	"net/http/httptrace"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -42,28 +42,28 @@ func racesToReplace(t *testing.T, s store.Store) {
 	}
 }
 
-// racesToUpload ends two uploads at the same moment, so that both usually pass the check before their last request.
-func racesToUpload(t *testing.T, s store.Store) {
-	for _, size := range uploadSizes {
-		name := fmt.Sprint("upload-", size)
-		contents := []string{strings.Repeat("a", size), strings.Repeat("b", size)}
-		var sending sync.WaitGroup
-		sending.Add(len(contents))
-		errs := parallel.Map(contents, func(content string) error {
-			done := sync.OnceFunc(sending.Done)
-			defer done()
-			_, err := store.PutNew(t.Context(), s, name, store.CheckAtEnd(strings.NewReader(content), func() error {
-				done()
-				sending.Wait()
-				return nil
-			}))
-			return err
-		})
-		winner := slices.Index(contents, read(t, s, name))
-		if winner < 0 || errs[winner] != nil || !errors.Is(errs[1-winner], store.ErrExists) {
-			t.Errorf("the store has the %d bytes of writer %d, and the results are %v", size, winner, errs)
+// KeepsAFasterUpload reports whether a store that speaks HTTP applies the condition of PutNew to an upload of this size.
+// Another writer takes the name after PutNew's own check, just before the request with the condition is sent.
+func KeepsAFasterUpload(t *testing.T, s store.Store, size int) bool {
+	t.Helper()
+	name := fmt.Sprint("upload-", size)
+	overtake := sync.OnceFunc(func() {
+		_, err := s.Put(t.Context(), name, strings.NewReader("faster"))
+		want(t, "the faster upload", err, nil)
+	})
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteHeaderField: func(key string, _ []string) {
+		if strings.EqualFold(key, "If-None-Match") {
+			overtake()
 		}
+	}})
+	_, err := store.PutNew(ctx, s, name, bytes.NewReader(pattern(size)))
+	isKept := read(t, s, name) == "faster"
+	if isKept {
+		want(t, "the slower upload", err, store.ErrExists)
+	} else {
+		want(t, "the slower upload", err, nil)
 	}
+	return isKept
 }
 
 // race lets ten write at once: one succeeds, the others are told why not, and the

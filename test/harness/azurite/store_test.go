@@ -120,6 +120,14 @@ func TestContract(t *testing.T) {
 	storetest.Contract(t, func(t *testing.T) store.Store { return open(t, options()) })
 }
 
+func TestConditionOfAnUpload(t *testing.T) {
+	for _, size := range []int{storetest.ShortUpload, storetest.LongUpload} {
+		if !storetest.KeepsAFasterUpload(t, open(t, options()), size) {
+			t.Errorf("an upload of %d bytes has replaced another writer's object", size)
+		}
+	}
+}
+
 // A container that is missing is not an empty one: a marker would be overlooked.
 func TestRefusalIsNoAbsence(t *testing.T) {
 	for _, c := range []struct {

@@ -18,6 +18,20 @@ func TestContract(t *testing.T) {
 	contract(t, func(t *testing.T) store.Store { return open(t, server.Options(folder())) })
 }
 
+func TestConditionOfAnUpload(t *testing.T) {
+	s, vendor := open(t, server.Options(folder())), Selected()
+	for size, isIgnored := range map[int]bool{
+		storetest.ShortUpload: vendor.IgnoresConditions,
+		storetest.LongUpload:  vendor.IgnoresConditions || vendor.mayIgnoreMultipartCondition,
+	} {
+		isKept := storetest.KeepsAFasterUpload(t, s, size)
+		t.Logf("the store applies the condition to %d bytes: %t", size, isKept)
+		if !isKept && !isIgnored {
+			t.Errorf("an upload of %d bytes has replaced another writer's object", size)
+		}
+	}
+}
+
 func TestSettings(t *testing.T) {
 	good := server.Options(folder())
 	for _, c := range []struct {

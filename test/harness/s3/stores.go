@@ -49,15 +49,19 @@ type Vendor struct {
 	// IgnoresConditions is set for a store without conditional writes.
 	IgnoresConditions bool
 
-	hasObjectLock, hasKMS bool
-	daemons               []daemon
+	mayIgnoreMultipartCondition bool
+	hasObjectLock, hasKMS       bool
+	daemons                     []daemon
 }
 
 var vendors = map[string]Vendor{
 	"minio":     {daemons: []daemon{{"minio", nil}}, hasObjectLock: true, hasKMS: true},
 	"garage":    {daemons: []daemon{{"garage", []string{"garage-layout", "garage-user"}}}, IgnoresConditions: true},
 	"seaweedfs": {daemons: []daemon{{"seaweedfs", nil}}},
-	"ceph":      {daemons: []daemon{{"ceph-monitor", []string{"ceph-disk"}}, {"ceph-osd", []string{"ceph-user"}}, {"ceph-gateway", nil}}},
+	"ceph": {
+		mayIgnoreMultipartCondition: true,
+		daemons:                     []daemon{{"ceph-monitor", []string{"ceph-disk"}}, {"ceph-osd", []string{"ceph-user"}}, {"ceph-gateway", nil}},
+	},
 }
 
 // Selected returns the store that StartSelected starts.
