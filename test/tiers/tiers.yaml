@@ -1,7 +1,7 @@
 # The tier of every Go test. test/README.md says what each tier is for.
 #
-# The product's module is not listed: make test runs it with -short, and CI repeats each test that checks testing.Short. Every other package
-# that has tests must be listed. Packages start in the order of this file, two at a time. Slow ones
+# The product's module is not listed: make test runs it with -short, and CI repeats each test that checks testing.Short.
+# Every other package that has tests must be listed. Packages start in the order of this file, two at a time. Slow ones
 # go first, but the two heaviest, realnodes and etcd, stand apart so that they barely overlap.
 #
 #   default          the tier of the tests that are not named; quick if left out
@@ -13,7 +13,7 @@
 #
 # Minutes are estimates for two cores of a 2.0 GHz Xeon. Correct them when a slice takes longer.
 
-minutes: {quick: 9, ci: 26}
+minutes: {quick: 10, ci: 32}
 
 packages:
   - path: test/suites/realnodes
@@ -54,10 +54,10 @@ packages:
       TestManualOfLostQuorum: 8
       TestManualOfRestore: 4
       TestShortOutages: 13
-      TestTwoBackupsShareAPrefix: 8
+      TestTwoBackupsShareAPrefix: 9
       TestUpgradeFromFirstRelease: 18
       TestUpgradeFromFourthRelease: 20
-      TestUpgradeFromLatestRelease: 23
+      TestUpgradeFromLatestRelease: 12
       TestUpgradeFromSecondRelease: 18
       TestUpgradeFromThirdRelease: 18
       TestUpkeepOfSpace: 6
