@@ -22,7 +22,8 @@ func newRepository(t *testing.T) repository {
 	r := repository{journal: journal{root: t.TempDir()}, t: t}
 	r.must(r.git(t.Context(), "init"))
 	r.write(".gitignore", "/bin/\n")
-	r.write("suite/a_test.go", "func TestA(t *testing.T) {}\n")
+	r.write("suite/go.mod", "module example.com/suite\n")
+	r.write("suite/a_test.go", "package suite\n\nfunc TestA(t *testing.T) {}\n")
 	r.commit(tiers.File, "packages: [{path: suite, default: long, minutes: 2}]")
 	var err error
 	r.plan, err = tiers.Load(os.DirFS(r.root))
@@ -107,7 +108,7 @@ func TestResults(t *testing.T) {
 			reestimated.Minutes = 30
 			var table strings.Builder
 			r.must("", r.print(t.Context(), &table, []tiers.Slice{reestimated}))
-			if row := table.String(); !strings.Contains(row, "| suite | ") || !strings.Contains(row, "| "+c.want) || c.want == "passed" && !strings.Contains(row, "| passed |") {
+			if row := table.String(); !strings.Contains(row, "| suite/part-1 | ") || !strings.Contains(row, "| "+c.want) || c.want == "passed" && !strings.Contains(row, "| passed |") {
 				t.Errorf("want the result %q:\n%s", c.want, row)
 			}
 			pending, err := r.pending(t.Context(), []tiers.Slice{reestimated})
