@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -10,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/snapshot"
 )
 
 const (
@@ -21,47 +20,11 @@ const (
 	maxNamed = 5
 )
 
-// vanished are the snapshots that were listed and are not whole any more, although Quorate had no reason to
-// delete them. A Talos restore brings back a list from before such deletions. Untrusted snapshots are reported as that.
-func (c Catalog) vanished(listed []v1alpha1.Snapshot, spec v1alpha1.TalosEtcdBackupSpec, now time.Time) (names []string) {
-	rule := lifecycleOf(spec)
-	for _, s := range listed {
-		newer, found := slices.BinarySearchFunc(c.Whole, s.Name, func(e Entry, name string) int { return cmp.Compare(name, e.Name) })
-		if found || slices.ContainsFunc(c.Unproved, func(u Unproved) bool { return u.Name == s.Name }) {
-			continue
-		}
-		var isLost bool
-		switch {
-		case s.UndoOf != "" && slices.ContainsFunc(c.Whole[:newer], func(e Entry) bool { return e.UndoOf == s.UndoOf }):
-			// The same restore has replaced its safety snapshot.
-		case !s.IsTaken(): // Without a lifecycle rule, imports are for the user to delete.
-			isLost = s.Imported && rule.isSet() && !rule.hasExpired(s.Time.Time, now) && !slices.Contains(c.Foreign, s.Name) &&
-				!slices.ContainsFunc(c.NotTaken, func(e Entry) bool { return e.Name == s.Name })
-		case rule.isSet():
-			isLost = !rule.hasExpired(s.Time.Time, now)
-		case s.Additional:
-			isLost = newer < int(spec.Retention) && (newer == 0 || s.Time.After(c.cutoff(spec, now)))
-		default:
-			isLost = newer < int(spec.Retention) || wasKeptByAge(s, c.Whole[:newer], spec.Keep)
-		}
-		if isLost {
-			names = append(names, s.Name)
-		}
-	}
-	return names
-}
-
-// wasKeptByAge reports whether spec.keep would retain a listed snapshot beside the newer ones.
-func wasKeptByAge(s v1alpha1.Snapshot, newer []Entry, keep v1alpha1.KeepPolicy) bool {
-	missing := Entry{Meta: snapshot.Meta{Name: s.Name, Time: s.Time.Time, UndoOf: s.UndoOf, DataDisputed: s.DataDisputed}}
-	return !s.WithoutQuorum && keptByAge(append(slices.Clip(newer), missing), keep)[s.Name]
-}
-
 // altered sets the conditions about what others did in the store.
 func (c *summary) altered() {
 	all := &c.backup.BackupStatus().Conditions
 	if c.seen != nil {
-		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Unproved, kindOf(c.backup)))
+		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Untrusted, kindOf(c.backup)))
 		c.changedInStore(v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
 	}
 	if len(c.vanished) > 0 {
@@ -88,7 +51,7 @@ func markerText(doubt error) string {
 	return "Snapshots are still taken, but none are deleted and no restore can start: " + conditions.OneLine(doubt) + "."
 }
 
-func unprovedText(all []Unproved, kind string) string {
+func unprovedText(all []backup.Untrusted, kind string) string {
 	if len(all) == 0 {
 		return ""
 	}
@@ -106,7 +69,7 @@ func unprovedText(all []Unproved, kind string) string {
 		"%s who has write access to the store and delete them, or %s.", some(names), last.Name, conditions.OneLine(last.Why), check, otherwise)
 }
 
-func vanishedText(names []string, left *Entry) string {
+func vanishedText(names []string, left *backup.Entry) string {
 	newest := "no snapshot remains"
 	if left != nil {
 		newest = "the latest remaining snapshot is " + left.Name

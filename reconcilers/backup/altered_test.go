@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -191,43 +193,13 @@ func TestSnapshotsVanish(t *testing.T) {
 	}
 }
 
-// Names that others have taken stop no snapshot in silence.
-func TestNamesAreTaken(t *testing.T) {
-	var c Catalog
-	for n := range 59 {
-		c.Foreign = append(c.Foreign, snapshot.SnapshotName(start.Add(time.Duration(n)*time.Second)))
+// What a name says is all that a message repeats of somebody else's text.
+func TestUnprovedTextIsShort(t *testing.T) {
+	var all []backup.Untrusted
+	for n := range 1000 {
+		all = append(all, backup.Untrusted{Name: snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), Why: snapshot.ErrSignature})
 	}
-	if c.crowded(start) {
-		t.Error("one second is free")
-	}
-	c.Partial = []store.Info{{Name: snapshot.SnapshotName(start.Add(59 * time.Second))}}
-	if !c.crowded(start) {
-		t.Error("no second is free")
-	}
-}
-
-func TestOwnDeletionsHaveNotVanished(t *testing.T) {
-	spec := v1alpha1.TalosEtcdBackupSpec{Retention: 48, Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: time.Hour}}}
-	ago := func(minutes int) time.Time { return start.Add(-time.Duration(minutes) * time.Minute) }
-	for name, c := range map[string]struct {
-		// gone and left are ages in minutes.
-		gone, left int
-		was        v1alpha1.Snapshot
-		leftUndoOf string
-		vanished   bool
-	}{
-		"an additional snapshot before the window": {90, 70, v1alpha1.Snapshot{Additional: true}, "", false},
-		"an additional snapshot in the window":     {30, 10, v1alpha1.Snapshot{Additional: true}, "", true},
-		"the newest snapshot, an additional one":   {90, 120, v1alpha1.Snapshot{Additional: true}, "", true},
-		"a scheduled snapshot before the window":   {90, 70, v1alpha1.Snapshot{}, "", true},
-		"a superseded safety snapshot":             {30, 10, v1alpha1.Snapshot{UndoOf: "rewind"}, "rewind", false},
-		"the last safety snapshot of a restore":    {10, 30, v1alpha1.Snapshot{UndoOf: "rewind"}, "rewind", true},
-		"the safety snapshot of another restore":   {30, 10, v1alpha1.Snapshot{UndoOf: "rewind"}, "other", true},
-	} {
-		c.was.Name, c.was.Time = snapshot.SnapshotName(ago(c.gone)), metav1.NewTime(ago(c.gone))
-		seen := Catalog{Whole: []Entry{{Meta: snapshot.Meta{Name: snapshot.SnapshotName(ago(c.left)), Time: ago(c.left), UndoOf: c.leftUndoOf}}}}
-		if got := seen.vanished([]v1alpha1.Snapshot{c.was}, spec, start); (len(got) > 0) != c.vanished {
-			t.Errorf("%s: got %q", name, got)
-		}
+	if text := unprovedText(all, talosKind); !strings.Contains(text, fmt.Sprintf(" and %d more, which Quorate does not list", 1000-maxNamed)) || len(text) > 700 {
+		t.Errorf("got %s", text)
 	}
 }

@@ -2,83 +2,12 @@ package backup
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
-
-// The oldest go beyond the retention; never the newest that is proved, nor the newest that was
-// shown to be of now, nor a way back within a week.
-func TestSurplus(t *testing.T) {
-	now := start
-	entry := func(hours int, proved bool, undo string) Entry {
-		at := now.Add(-time.Duration(hours) * time.Hour)
-		m := snapshot.Meta{Name: fmt.Sprint(hours), Time: at, UndoOf: undo}
-		if proved {
-			m.Verified = &snapshot.Verified{}
-		}
-		return Entry{Meta: m}
-	}
-	fresh := func(e Entry) Entry {
-		e.Quorum = &snapshot.Quorum{Answered: true}
-		return e
-	}
-	disputed := func(e Entry) Entry {
-		e.DataDisputed = true
-		return e
-	}
-	at := func(revision int64, e Entry) Entry {
-		e.Revision = revision
-		return e
-	}
-	for _, c := range []struct {
-		name      string
-		whole     []Entry
-		retention int
-		want      []string
-	}{
-		{"fewer than are kept", []Entry{entry(1, true, "")}, 2, nil},
-		{"disputed ones push out none", []Entry{entry(1, true, ""), disputed(entry(2, true, "")), entry(3, true, ""), disputed(entry(4, true, "")), entry(5, true, "")}, 2, []string{"4", "5"}},
-		{"more", []Entry{entry(1, true, ""), entry(2, true, ""), entry(3, true, ""), entry(4, true, "")}, 2, []string{"3", "4"}},
-		{"the newest proved is old", []Entry{entry(1, false, ""), entry(2, false, ""), entry(3, true, ""), entry(4, true, "")}, 1, []string{"2", "4"}},
-		{"none is proved", []Entry{entry(1, false, ""), entry(2, false, "")}, 1, []string{"2"}},
-		{"a way back", []Entry{entry(1, true, ""), entry(2, true, "restore-1"), entry(3, true, "")}, 1, []string{"3"}},
-		{"the newest of now is old", []Entry{entry(1, true, ""), entry(2, true, ""), fresh(entry(3, true, "")), fresh(entry(4, true, ""))}, 1, []string{"2", "4"}},
-		{"the last before the revision fell", []Entry{at(60, entry(1, true, "")), at(50, entry(2, true, "")), at(90, entry(3, true, "")), at(80, entry(4, true, ""))}, 1, []string{"2", "4"}},
-		{"it fell last week", []Entry{at(60, entry(1, true, "")), at(50, entry(7*24+1, true, "")), at(90, entry(7*24+2, true, ""))}, 1, []string{fmt.Sprint(7*24 + 1), fmt.Sprint(7*24 + 2)}},
-		{"a way back of last week", []Entry{entry(1, true, ""), entry(7*24+1, true, "restore-1")}, 1, []string{fmt.Sprint(7*24 + 1)}},
-	} {
-		var got []string
-		for _, e := range (Catalog{Whole: c.whole}).surplus(c.retention, v1alpha1.KeepPolicy{}, now) {
-			got = append(got, e.Name)
-		}
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%s: goes %q, want %q", c.name, got, c.want)
-		}
-	}
-}
-
-// At most 500 are listed, the newest first.
-//
-// covers: C-4
-func TestListIsBounded(t *testing.T) {
-	var objects []store.Info
-	metas := map[string]stored.Description{}
-	for n := range 600 {
-		name := snapshot.SnapshotName(start.Add(time.Duration(n) * time.Minute))
-		objects = append(objects, store.Info{Name: name, Size: 7})
-		metas[name] = stored.Description{Meta: snapshot.Meta{Name: name, Size: 7, Namespace: "default", Cluster: "quay", Time: start.Add(time.Duration(n) * time.Minute)}}
-	}
-	got := owner{}.arrange(objects, metas).snapshots()
-	if len(got) != 500 || got[0].Name != "etcd-20300102T212900Z.snapshot.age" || !slices.IsSortedFunc(got, func(a, b v1alpha1.Snapshot) int { return b.Time.Compare(a.Time.Time) }) {
-		t.Errorf("listed %d, first %s", len(got), got[0].Name)
-	}
-}
 
 // What is not whole is never listed, and removed after a day; what is another cluster's,
 // or a newer Quorate's, or for which nobody vouches, is left alone.

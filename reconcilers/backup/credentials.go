@@ -20,7 +20,7 @@ import (
 
 // certificateNotice is how long before its expiry a certificate is reported, unless that is more than a quarter of
 // its lifetime. cert-manager renews a certificate when a third is left.
-const certificateNotice = 30 * day
+const certificateNotice = 30 * 24 * time.Hour
 
 // credentials give access to an external cluster. Every field may be nil.
 type credentials struct {

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -27,14 +28,14 @@ type backupCycle struct {
 	log     logr.Logger
 	backup  v1alpha1.Backup
 	subject subject
-	keys    Keys
+	keys    backup.Keys
 	memory  *memory
 
 	store store.Store
-	seen  *Catalog // nil while the store was not read
+	seen  *backup.Catalog // nil while the store was not read
 	// vanished are snapshots that somebody else removed, left is the newest that was there then.
 	vanished []string
-	left     *Entry
+	left     *backup.Entry
 	// markerDoubt is why the marker in the store is not obeyed; nil if it is, or there is none.
 	markerDoubt error
 	// restoreOverdue is set if a Talos restore holds up the backups of a cluster that may be serving writes.
@@ -192,8 +193,8 @@ func (c *backupCycle) catalog(ctx context.Context) error {
 	}
 	c.compare()
 	c.recallAnswer()
-	isInherited := c.mayListOtherStore() && len(c.seen.Whole) > 0
-	if isInherited || c.seen.mayHaveSegments() {
+	isInherited := c.mayListOtherStore() && len(c.seen.Taken) > 0
+	if isInherited || c.seen.MayHaveSegments() {
 		c.ensureRecording()
 	} else {
 		c.earlierEtcds = nil
@@ -202,15 +203,13 @@ func (c *backupCycle) catalog(ctx context.Context) error {
 }
 
 func (c *backupCycle) readCatalog(ctx context.Context) error {
-	of := ownerOf(c.backup, c.keys)
-	seen, known, err := read(ctx, c.store, of, c.metas.cached(c.backup.GetUID(), of))
+	seen, err := c.metadata.List(ctx, string(c.backup.GetUID()), backup.OpenFor(c.backup, c.store, c.keys))
 	if err != nil {
 		return err
 	}
 	w, _ := c.subject.watched()
-	seen.current = w.source
+	seen.Current = w.source
 	c.seen = &seen
-	c.metas.keep(c.backup.GetUID(), of, known)
 	return nil
 }
 
@@ -222,7 +221,7 @@ func (c *backupCycle) userRequest() string {
 // never written, or a restore has reverted it: a requested snapshot contains its own open request.
 func (c *backupCycle) recallAnswer() {
 	status, asked := c.backup.BackupStatus(), c.userRequest()
-	if asked != "" && slices.ContainsFunc(c.seen.Whole, func(e Entry) bool {
+	if asked != "" && slices.ContainsFunc(c.seen.Taken, func(e backup.Entry) bool {
 		listed := slices.ContainsFunc(status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == e.Name })
 		return e.Request == asked && !listed && !e.Time.Before(c.backup.GetCreationTimestamp().Time)
 	}) {
@@ -252,17 +251,17 @@ func (c *backupCycle) archive() changes.Archive {
 func (c *backupCycle) compare() {
 	if !c.mayListOtherStore() {
 		known := append(c.backup.BackupStatus().AllSnapshots(), c.memory.get().unlisted...)
-		c.vanished = c.seen.vanished(known, c.backup.BackupSpec(), c.Clock.Now())
-		c.left = c.seen.newest(c.Clock.Now())
+		c.vanished = c.seen.Vanished(known, backup.PolicyOf(c.backup), c.Clock.Now())
+		c.left = c.seen.Newest(c.Clock.Now())
 	}
 }
 
 // remember writes down what is in the store, for what becomes of it there.
 func (c *backupCycle) remember() {
 	s := c.backup.BackupStatus()
-	fitting, unlisted := c.seen.fitStatus(c.backup.BackupSpec(), c.Clock.Now())
+	fitting, unlisted := c.seen.FitStatus(backup.PolicyOf(c.backup), c.Clock.Now())
 	c.memory.update(func(r *remembered) { r.unlisted = unlisted })
-	s.Snapshots, s.OtherSnapshots = fitting.snapshots(), c.seen.otherSnapshots()
+	s.Snapshots, s.OtherSnapshots = fitting.StatusSnapshots(), c.seen.StatusOtherSnapshots()
 	s.EarlierEtcds = c.earlierEtcds
 	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
 		now := metav1.NewTime(c.Clock.Now())

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -92,7 +93,7 @@ func nextSnapshot(d demands, now time.Time) dueSnapshot {
 	case d.hasUnsavedVersion: // It must not keep the others waiting if it fails.
 		return dueSnapshot{why: "the members have different data", isVersion: true, notBefore: retryAt}
 	case d.base != noBaseNeeded && !d.withholdsBase():
-		return dueSnapshot{kind: snapshot.KindRecordingBase, why: d.base.String(), notBefore: later(d.baseAt, retryAt)}
+		return dueSnapshot{kind: snapshot.KindRecordingBase, why: d.base.String(), notBefore: backup.Later(d.baseAt, retryAt)}
 	case d.followsDispute: // A restore takes the newest snapshot by default.
 		return dueSnapshot{why: "the members have the same data again", notBefore: retryAt}
 	}
@@ -110,11 +111,4 @@ func (s dueSnapshot) describe(m *snapshot.Meta) {
 	case snapshot.KindFirstPart:
 		m.MarkFirstPart(s.restore)
 	}
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

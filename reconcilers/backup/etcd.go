@@ -136,7 +136,7 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 		return nil, fmt.Errorf("list EtcdOperations: %w", err)
 	}
 	names, isDoubtful := map[string]bool{}, c.etcd.Status.Repair.DataDisputed || !c.etcd.Status.Repair.OverwrittenDispute.IsZero()
-	for _, e := range c.seen.Whole {
+	for _, e := range c.seen.Taken {
 		names[e.Name] = e.EtcdUID != string(c.etcd.UID) || isDoubtful
 	}
 	from := cmp.Or(cmp.Or(c.etcd.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom, &v1alpha1.RestoreFrom{})

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -40,17 +41,17 @@ func (noMembers) Members(context.Context, *v1alpha1.Etcd) ([]stored.Source, erro
 
 func TestSnapshotsDuringADispute(t *testing.T) {
 	for _, disputed := range []bool{true, false} {
-		w, backup := newWorld(t), &v1alpha1.EtcdBackup{}
+		w, b := newWorld(t), &v1alpha1.EtcdBackup{}
 		w.r.Etcds = noMembers{}
-		c := w.r.newCycle(backup).subject.(*etcdSubject)
+		c := w.r.newCycle(b).subject.(*etcdSubject)
 		c.etcd = &v1alpha1.Etcd{Status: v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{DataDisputed: disputed}}}
 		taken := snapshot.Meta{Name: "new"}
 		if _, err := c.sources(t.Context(), &taken); err != nil {
 			t.Fatal(err)
 		}
-		c.seen = &Catalog{Whole: []Entry{{Meta: taken}, {Meta: snapshot.Meta{Name: "old"}}}}
+		c.seen = &backup.Catalog{Taken: []backup.Entry{{Meta: taken}, {Meta: snapshot.Meta{Name: "old"}}}}
 		pinned, err := c.pinned(t.Context())
-		if listed := c.seen.snapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed || listed[1].DataDisputed {
+		if listed := c.seen.StatusSnapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed || listed[1].DataDisputed {
 			t.Errorf("disputed: %t: pinned %v, listed %+v: %v", disputed, pinned, listed, err)
 		}
 	}
@@ -75,7 +76,7 @@ func TestRestorePinsItsSnapshotUntilItIsCompleted(t *testing.T) {
 		another.Spec.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "daily"}, Snapshot: "another"}
 		w.r.Live = fake.NewClientBuilder().WithScheme(w.r.Client.Scheme()).WithObjects(op, another).Build()
 		c := w.r.newCycle(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}).subject.(*etcdSubject)
-		c.etcd, c.seen = &v1alpha1.Etcd{}, &Catalog{}
+		c.etcd, c.seen = &v1alpha1.Etcd{}, &backup.Catalog{}
 		if pinned, err := c.pinned(t.Context()); err != nil || !maps.Equal(pinned, want) {
 			t.Errorf("phase %q: pinned %v (%v), want %v", phase, pinned, err, want)
 		}

@@ -79,7 +79,7 @@ func (c *externalSubject) findTracker(ctx context.Context) error {
 		return err
 	}
 	status := c.object.Status
-	known := tracked{history: historyOf(c.seen.newest(c.Clock.Now())), endpoints: urlsOf(status.ObservedEndpoints), memberURLs: slices.Clone(status.MemberURLs)}
+	known := tracked{history: historyOf(c.seen.Newest(c.Clock.Now())), endpoints: urlsOf(status.ObservedEndpoints), memberURLs: slices.Clone(status.MemberURLs)}
 	c.tracker = &tracker{read: etcd.ReadProgress, clock: c.Clock, state: known}
 	if c.readProgress != nil {
 		c.tracker.read = c.readProgress
@@ -159,8 +159,8 @@ func (c *externalSubject) sources(_ context.Context, meta *snapshot.Meta) (all [
 // pinned are the snapshots of earlier histories, and those from before nearly all keys were deleted.
 func (c *externalSubject) pinned(context.Context) (map[string]bool, error) {
 	names := map[string]bool{}
-	for _, e := range c.seen.Whole {
-		names[e.Name] = e.EtcdUID != c.cluster.history.id || e.Keys > emptiedFactor*c.seen.Whole[0].Keys
+	for _, e := range c.seen.Taken {
+		names[e.Name] = e.EtcdUID != c.cluster.history.id || e.Keys > emptiedFactor*c.seen.Taken[0].Keys
 	}
 	return names, nil
 }
@@ -219,7 +219,7 @@ func outdatedText(s tracked) string {
 
 func (c *externalSubject) replacedText() string {
 	since := c.cluster.history.Since
-	if len(c.seen.earlierUIDs()) == 0 || c.Clock.Since(since) >= replacedFor {
+	if len(c.seen.EarlierUIDs()) == 0 || c.Clock.Since(since) >= replacedFor {
 		return ""
 	}
 	return fmt.Sprintf("At %s, Quorate found that the cluster was restored, emptied or replaced. It backs up the new data, and keeps all earlier snapshots. To list them, run %s.",

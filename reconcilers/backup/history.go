@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -37,7 +38,7 @@ type history struct {
 
 // historyOf returns the history that a snapshot belongs to. The store is the only record, because a restore
 // of the cluster that Quorate runs in also reverts the backup's status.
-func historyOf(newest *Entry) history {
+func historyOf(newest *backup.Entry) history {
 	if newest == nil || newest.External == nil {
 		return history{}
 	}

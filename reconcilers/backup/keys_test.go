@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 )
 
 func TestKeyRestoresPinTheirSnapshots(t *testing.T) {
@@ -27,7 +28,7 @@ func TestKeyRestoresPinTheirSnapshots(t *testing.T) {
 	}
 	w.r.Live = api.Build()
 	c := w.r.newCycle(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}).subject.(*etcdSubject)
-	c.etcd, c.seen = &v1alpha1.Etcd{}, &Catalog{}
+	c.etcd, c.seen = &v1alpha1.Etcd{}, &backup.Catalog{}
 	if pinned, err := c.pinned(t.Context()); err != nil || !maps.Equal(pinned, map[string]bool{"named": true, "base": true}) {
 		t.Errorf("pinned %v: %v", pinned, err)
 	}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -131,44 +132,6 @@ func TestLastSnapshotIsReportedBeforeItExpires(t *testing.T) {
 	}
 }
 
-func TestImportsAndEarlierEtcdsAreReportedBeforeTheyExpire(t *testing.T) {
-	at := metav1.NewTime(start)
-	status := &v1alpha1.TalosEtcdBackupStatus{
-		Snapshots:      []v1alpha1.Snapshot{{Name: "replaced in time", Time: at, Verified: &at}, {Name: "earlier", Time: at}, {Name: "older", Time: at}},
-		OtherSnapshots: []v1alpha1.Snapshot{{Name: "import", Time: at, Imported: true}, {Name: "derived", Time: at, DerivedFrom: "older"}},
-		EarlierEtcds:   []v1alpha1.EarlierEtcd{{Snapshot: "earlier"}},
-	}
-	got := lifecycle(10*day).expiring(status, start.Add(7*day), start.Add(6*day))
-	if len(got) != 2 || got[0].Name != "earlier" || got[1].Name != "import" {
-		t.Errorf("got %+v", got)
-	}
-	lost := Catalog{}.vanished(status.OtherSnapshots, v1alpha1.TalosEtcdBackupSpec{LifecycleExpirationDays: 10}, start.Add(6*day))
-	if !slices.Equal(lost, []string{"import"}) {
-		t.Errorf("lost are %v", lost)
-	}
-}
-
-func TestLifecycleConflicts(t *testing.T) {
-	for _, c := range []struct {
-		schedule        string
-		days, retention int32
-		stored          int
-		want            string
-	}{
-		{"@hourly", 2, 48, 0, ""},
-		{"@hourly", 90, 48, 2200, ""},
-		{"@hourly", 365, 48, 0, "accumulate"},
-		{"@hourly", 30, 48, 2301, "Check that the rule works"},
-		{"0 */6 * * *", 7, 48, 0, "leaves 28 of the 48"},
-		{"0 3 * * 1-5", 3, 1, 0, "up to 72h"},
-	} {
-		spec := v1alpha1.TalosEtcdBackupSpec{Schedule: c.schedule, Retention: c.retention, LifecycleExpirationDays: c.days, Continuous: &v1alpha1.ContinuousBackup{}}
-		if got := lifecycleOf(spec).conflict(spec, start, c.stored); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-			t.Errorf("%+v: got %q", c, got)
-		}
-	}
-}
-
 func TestPartsThatStayAreMergedOnce(t *testing.T) {
 	for days, warning := range map[int32]string{0: "spec.lifecycleExpirationDays", 30: ""} {
 		beforeRestore(t, nil, func(w *safetyWorld) {
@@ -206,7 +169,7 @@ func TestMissingLifecycleRuleIsReported(t *testing.T) {
 func TestUnreadableRecordIsReportedUnderALifecycleRule(t *testing.T) {
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.LifecycleExpirationDays = 30 })
 	c := &summary{backupCycle: w.r.newCycle(w.backup())}
-	c.seen = &Catalog{recordsErr: snapshot.ErrNewerMeta}
+	c.seen = &backup.Catalog{RecordsErr: snapshot.ErrNewerMeta}
 	c.reportRetention()
 	if failed := c.Condition(v1alpha1.ConditionRetentionFailed); failed == nil || !strings.Contains(failed.Message, "cannot be merged") {
 		t.Errorf("RetentionFailed is %+v", failed)

@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 )
 
 // remembered is what the reconciles of one backup pass on to each other. A restarted manager has none of it.
@@ -137,13 +138,13 @@ type requestedRetries struct {
 
 // after returns the state after an attempt for a request has failed.
 func (r requestedRetries) after(request string, now time.Time) requestedRetries {
-	return requestedRetries{request, later(r.refilledAt, now).Add(firstPause)}
+	return requestedRetries{request, backup.Later(r.refilledAt, now).Add(firstPause)}
 }
 
 // until returns when a request may be tried, if other snapshots wait until retryAt.
 func (r requestedRetries) until(request string, retryAt time.Time) time.Time {
 	if allowedAt := r.refilledAt.Add(-(requestBurst - 1) * firstPause); request != r.tried && allowedAt.Before(retryAt) {
-		return later(allowedAt, time.Time{})
+		return backup.Later(allowedAt, time.Time{})
 	}
 	return retryAt
 }

@@ -63,7 +63,7 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 		if first := w.firstPart(); !strings.Contains(failure().Message, "The first part is snapshot "+first) {
 			t.Errorf("%+v does not name %s", failure(), first)
 		}
-		w.write(undoAge)
+		w.write(7 * day)
 		w.run()
 		w.run()
 		if w.lists("110"); failure() != nil || len(w.files()) != 2 {
@@ -81,7 +81,7 @@ func TestTalosPartsAreMergedWithoutAStatus(t *testing.T) {
 		_, err := w.r.Undo(ctx, w.backup(), "restore")
 		c := w.r.newCycle(w.backup())
 		must(w.t, errors.Join(err, c.subject.observe(ctx), c.readCatalog(ctx)))
-		base := c.seen.Whole[0].Meta
+		base := c.seen.Taken[0].Meta
 
 		// This is what the restore's job does.
 		w.mark()

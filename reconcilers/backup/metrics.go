@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 )
 
 // Metrics are the reconciler's. A nil one counts nothing.
@@ -124,18 +125,18 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 }
 
 // observe takes what the store has.
-func (m *Metrics) observe(b v1alpha1.Backup, seen *Catalog, now time.Time) {
+func (m *Metrics) observe(b v1alpha1.Backup, seen *backup.Catalog, now time.Time) {
 	if m == nil {
 		return
 	}
 	var at, size float64
-	if e := seen.newest(now); e != nil {
+	if e := seen.Newest(now); e != nil {
 		at, size = float64(e.Time.Unix()), float64(e.Size)
 	}
-	m.of(b).snapshots.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.listed())))
+	m.of(b).snapshots.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.Listed())))
 	m.of(b).newest.WithLabelValues(b.GetNamespace(), b.GetName()).Set(at)
 	m.of(b).size.WithLabelValues(b.GetNamespace(), b.GetName()).Set(size)
-	m.of(b).unproved.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.Unproved)))
+	m.of(b).unproved.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.Untrusted)))
 }
 
 // scheduled records when the next snapshot is due. A reconcile that ended before it knew keeps the last value.

@@ -2,14 +2,12 @@ package backup
 
 import (
 	"context"
-	"fmt"
 	"io"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/controlplane"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -89,40 +87,4 @@ func (c *closing) Close() error {
 	err := c.ReadCloser.Close()
 	_ = c.node.Close()
 	return err
-}
-
-// Keys are what a bundle gives for snapshots.
-type Keys struct {
-	Key         *snapshot.Key
-	Authorities snapshot.Fingerprints
-	// ClusterID is the Talos cluster's, which tells two of one name apart.
-	ClusterID string
-}
-
-// KeysOf derives the keys of a cluster's backups from its secrets bundle, which the
-// reader gets by its name. It fails with talos.ErrBundle.
-func KeysOf(ctx context.Context, live client.Reader, cluster *v1alpha1.TalosCluster) (Keys, error) {
-	return controlplane.ReadBundle(ctx, live, cluster, func(bundle []byte) (k Keys, err error) {
-		if k.Key, err = snapshot.DeriveKey(bundle); err != nil {
-			return k, err
-		}
-		if k.Authorities, err = snapshot.Authorities(bundle); err != nil {
-			return k, err
-		}
-		k.ClusterID, err = snapshot.ClusterID(bundle)
-		return k, err
-	})
-}
-
-// KeysOfBackup reads the keys of a backup: its identity, or the secrets bundle of a TalosCluster.
-func KeysOfBackup(ctx context.Context, live client.Reader, b v1alpha1.Backup) (Keys, error) {
-	if b, ok := b.(v1alpha1.BackupWithIdentity); ok {
-		key, err := stored.KeyOf(ctx, live, b)
-		return Keys{Key: key}, err
-	}
-	cluster, name := &v1alpha1.TalosCluster{}, client.ObjectKey{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}
-	if err := live.Get(ctx, name, cluster); err != nil {
-		return Keys{}, fmt.Errorf("get taloscluster/%s in %s: %w", name.Name, name.Namespace, err)
-	}
-	return KeysOf(ctx, live, cluster)
 }

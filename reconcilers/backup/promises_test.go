@@ -133,14 +133,6 @@ func TestFirstPartIsListedWhileItIsKept(t *testing.T) {
 	})
 }
 
-func TestSafetySnapshotDoesNotShortenTheRanges(t *testing.T) {
-	earlier := start.Add(-time.Hour)
-	c := Catalog{Whole: []Entry{{Meta: snapshot.Meta{Time: start, UndoOf: "rewind"}}, {Meta: snapshot.Meta{Time: earlier}}}}
-	if got := c.cutoff(v1alpha1.TalosEtcdBackupSpec{Retention: 1}, start); !got.Equal(earlier) {
-		t.Errorf("the changes are kept from %v on, and the snapshots from %v", got, earlier)
-	}
-}
-
 func TestMissedLeasesNeedASnapshotThatTheWindowKeeps(t *testing.T) {
 	for forRecording, want := range map[bool]baseNeed{false: leasesMissed, true: noBaseNeeded} {
 		base := snapshot.Meta{Name: noon, EtcdUID: "e-1", Revision: 7, ForRecording: forRecording}
@@ -149,16 +141,6 @@ func TestMissedLeasesNeedASnapshotThatTheWindowKeeps(t *testing.T) {
 		s.noteSavedLeases([]snapshot.Meta{base}, changes.Source{EtcdUID: "e-1"})
 		if got := s.needsSnapshot(); got != want {
 			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-func TestShortRecordingIsNotTakenForPartOfASafetySnapshot(t *testing.T) {
-	part := spentPart{Entry: Entry{Meta: snapshot.Meta{Time: start.Add(time.Minute)}}}
-	for taken, want := range map[time.Time]bool{start: true, start.Add(-time.Minute): false} {
-		c := Catalog{Whole: []Entry{{Meta: snapshot.Meta{Time: taken, Verified: &snapshot.Verified{At: taken}}}}}
-		if got := c.wasRecordedBefore(part, []changes.Segment{{From: start}}); got != want {
-			t.Errorf("with a snapshot of %v: got %t", taken, got)
 		}
 	}
 }

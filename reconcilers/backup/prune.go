@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -32,17 +33,17 @@ type pruner struct {
 
 // pruneAll also lists the changes again if the oldest range may have shrunk.
 func (c *pruner) pruneAll(ctx context.Context) error {
-	if lifecycleOf(c.backup.BackupSpec()).isSet() {
+	if backup.PolicyOf(c.backup).Lifecycle().IsSet() {
 		c.sweep(ctx) // An expiration rule does not cover incomplete uploads.
 		return nil
 	}
-	snapshots := len(c.seen.Whole)
+	snapshots := len(c.seen.Taken)
 	err := c.prune(ctx)
 	if errors.Is(err, errNewWork) {
 		c.AgainWithin(soonest)
 		return cycle.ErrOver
 	}
-	hasDeleted := c.expired > 0 || len(c.seen.Whole) < snapshots
+	hasDeleted := c.expired > 0 || len(c.seen.Taken) < snapshots
 	if hasDeleted && (err == nil || errors.Is(err, cycle.ErrOver)) {
 		c.continuous.surveyChanges(ctx)
 	}
@@ -79,8 +80,8 @@ func (c *pruner) prune(ctx context.Context) error {
 // remove tells how many snapshots are gone. Of one that goes, what lies beside it goes
 // first: it is not listed from then on, and what is left is a leftover.
 func (c *pruner) remove(ctx context.Context) (gone int, err error) {
-	if c.seen.recordsErr != nil {
-		return 0, c.seen.recordsErr
+	if c.seen.RecordsErr != nil {
+		return 0, c.seen.RecordsErr
 	}
 	// No record names the parts yet. They may be those of another backup with the same prefix.
 	if r := c.subject.request(); r != nil && r.InParts {
@@ -88,10 +89,11 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 			return 0, err
 		}
 	}
-	now, spec := c.Clock.Now(), c.backup.BackupSpec()
-	c.continuous.retention.Keep(c.seen.records...)
-	surplus, leftovers := append(c.seen.surplus(int(spec.Retention), spec.Keep, now), c.seen.expired(now)...), c.seen.leftovers(now)
-	if len(surplus)+len(leftovers) == 0 && !c.continuous.retention.HasExpired() {
+	now, policy := c.Clock.Now(), backup.PolicyOf(c.backup)
+	c.continuous.retention.Keep(c.seen.Records...)
+	holds := backup.Holds{Bases: c.continuous.retention.Needed, Cutoff: c.continuous.cutoff}
+	plan := c.seen.PlanPrune(policy, holds, now)
+	if len(plan.Snapshots)+len(plan.Leftovers) == 0 && !c.continuous.retention.HasExpired() {
 		return 0, nil
 	}
 	pinned, err := c.subject.pinned(ctx)
@@ -102,7 +104,7 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil {
 		return 0, err
 	}
-	isNeeded, err := c.expireChanges(ctx, pinned)
+	isExpired, err := c.expireChanges(ctx, pinned)
 	if errors.Is(err, cycle.ErrOver) || errors.Is(err, errNewWork) {
 		return 0, err
 	}
@@ -113,15 +115,15 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 		}
 	}
 	note(err)
-	slices.SortFunc(surplus, newestFirst)
-	for _, e := range slices.Backward(surplus) { // The lock on the oldest ends first.
-		if pinned[e.Name] || isNeeded(e) || len(errs) >= maxFailedDeletions {
+	holds.Pinned = pinned
+	for _, e := range c.seen.PlanPrune(policy, holds, now).Snapshots {
+		if !isExpired || len(errs) >= maxFailedDeletions {
 			continue
 		}
 		// A record goes first. The next reconcile finds its parts unused.
-		if i := slices.IndexFunc(c.seen.records, func(r changes.Parts) bool { return r.Name == e.Name }); i >= 0 {
+		if i := slices.IndexFunc(c.seen.Records, func(r changes.Parts) bool { return r.Name == e.Name }); i >= 0 {
 			gone++
-			note(c.archive().DeleteRecord(ctx, c.seen.records[i]))
+			note(c.archive().DeleteRecord(ctx, c.seen.Records[i]))
 			continue
 		}
 		err := c.store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)
@@ -131,7 +133,7 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 		}
 		note(err)
 	}
-	for _, o := range leftovers {
+	for _, o := range plan.Leftovers {
 		if len(errs) < maxFailedDeletions {
 			note(c.removeLeftover(ctx, o))
 		}
@@ -139,14 +141,13 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 	return gone, cmp.Or(errs...) // A bucket that refuses deletions gives the same error for each.
 }
 
-// expireChanges deletes the segments outside the window, and returns which snapshots the others need.
-func (c *pruner) expireChanges(ctx context.Context, pinned map[string]bool) (isNeeded func(Entry) bool, _ error) {
-	all := func(Entry) bool { return true }
+// expireChanges deletes the segments outside the window, and reports whether snapshots may now be deleted.
+func (c *pruner) expireChanges(ctx context.Context, pinned map[string]bool) (bool, error) {
 	if targeted, err := c.subject.isTargeted(ctx); err != nil || targeted {
-		return all, err
+		return false, err
 	}
 	if w, _ := c.subject.watched(); c.continuous.unlisted != nil || w.disputed {
-		return all, c.continuous.unlisted
+		return false, c.continuous.unlisted
 	}
 	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
 	defer cancel()
@@ -164,13 +165,11 @@ func (c *pruner) expireChanges(ctx context.Context, pinned map[string]bool) (isN
 	switch {
 	case needsMoreTime:
 		c.AgainWithin(soonest)
-		return all, nil
+		return false, nil
 	case err != nil:
-		return all, err
+		return false, err
 	}
-	return func(e Entry) bool {
-		return c.continuous.retention.Needed[e.Name] || e.isAdditional() && e.Time.After(c.continuous.cutoff)
-	}, nil
+	return true, nil
 }
 
 // checkRestores fails with errNewWork or cycle.ErrOver if a restore has begun since the pruning did.
@@ -209,7 +208,7 @@ func (s *checkedStore) Delete(ctx context.Context, name string) error {
 // expireAccessNotes deletes the notes that only deleted snapshots needed. The next pruning makes up for a failure.
 func (c *pruner) expireAccessNotes(ctx context.Context) {
 	var remaining []snapshot.Meta
-	for _, e := range slices.Concat(c.seen.Whole, c.seen.NotTaken) {
+	for _, e := range slices.Concat(c.seen.Taken, c.seen.NotTaken) {
 		remaining = append(remaining, e.Meta)
 	}
 	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
@@ -226,7 +225,7 @@ func (c *pruner) sweep(ctx context.Context) {
 	if !ok || c.took == "" {
 		return
 	}
-	if err := s.Sweep(ctx, c.Clock.Now().Add(-leftoverAge)); err != nil {
+	if err := s.Sweep(ctx, c.Clock.Now().Add(-backup.LeftoverAge)); err != nil {
 		c.log.Error(err, "could not remove incomplete uploads, which use space in the bucket; the credentials may need s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
 	}
 }

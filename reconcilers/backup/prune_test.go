@@ -138,3 +138,28 @@ func TestTakenIsSaidAtOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestTalosRestoreThatRevertsKeepLeavesAWeek(t *testing.T) {
+	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention, b.Spec.Keep.Daily = 1, 30 })
+	pass := func(d time.Duration) {
+		w.clock.SetTime(w.clock.Now().Add(d))
+		w.reconcile()
+	}
+	for range 3 {
+		pass(day)
+	}
+	oldest := w.listed()[2]
+	pass(time.Minute)
+	b := w.backup()
+	_, err := w.r.Undo(t.Context(), b, "restore")
+	must(t, err)
+	b = w.backup()
+	b.Spec.Keep = v1alpha1.KeepPolicy{}
+	must(t, w.api.Update(t.Context(), b))
+	if pass(6 * day); !slices.Contains(w.listed(), oldest) {
+		t.Errorf("within a week, only %v are left", w.listed())
+	}
+	if pass(day); len(w.listed()) != 1 {
+		t.Errorf("after a week, %v are left", w.listed())
+	}
+}

@@ -28,6 +28,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -65,7 +66,7 @@ type Reconciler struct {
 	// Metrics may be nil.
 	Metrics *Metrics
 
-	metas      metas
+	metadata   backup.Cache
 	turns      turns
 	recordings recordings
 	memories   memories

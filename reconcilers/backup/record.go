@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -50,10 +50,6 @@ func (c *recordingCycle) wantsRecorder() bool {
 	return c.backup.BackupSpec().Continuous != nil || c.isSaving()
 }
 
-func intervalOf(b v1alpha1.Backup) time.Duration {
-	return orDefault(cmp.Or(b.BackupSpec().Continuous, &v1alpha1.ContinuousBackup{}).Interval, v1alpha1.DefaultContinuousInterval)
-}
-
 // settings identifies all that a recorder keeps for its whole life.
 func (c *recordingCycle) settings(w watched) string {
 	at := c.backup.BackupSpec().ObjectStore
@@ -62,7 +58,7 @@ func (c *recordingCycle) settings(w watched) string {
 	if b, ok := c.backup.(v1alpha1.BackupWithIdentity); ok {
 		_, recipients = b.Identity()
 	}
-	return fmt.Sprint(at, c.keys.Key.Fingerprints(), recipients, c.keys.ClusterID, intervalOf(c.backup), w.identity)
+	return fmt.Sprint(at, c.keys.Key.Fingerprints(), recipients, c.keys.ClusterID, backup.PolicyOf(c.backup).Interval(), w.identity)
 }
 
 // reconfigure stops a recorder whose settings are out of date.
@@ -100,7 +96,7 @@ func (c *recordingCycle) record(ctx context.Context) error {
 	default:
 		held := c.startRecorder(ctx, w)
 		r.locked(func() {
-			r.held, r.interval, r.quota, r.key = held, intervalOf(c.backup), w.quota, c.keys.Key.Fingerprint()
+			r.held, r.interval, r.quota, r.key = held, backup.PolicyOf(c.backup).Interval(), w.quota, c.keys.Key.Fingerprint()
 		})
 		if held.reason != "" {
 			c.poll(time.Minute)
@@ -122,7 +118,7 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 		return trouble{}
 	}
 	config := recorder.Config{
-		Sources: w.sources, Archive: c.archive(), Interval: intervalOf(c.backup), MaxResponse: w.maxResponse,
+		Sources: w.sources, Archive: c.archive(), Interval: backup.PolicyOf(c.backup).Interval(), MaxResponse: w.maxResponse,
 		MayWrite: w.mayWrite, OnReplaced: w.onReplaced, Budget: budgets[kindOf(c.backup)],
 	}
 	x := c.list(ctx, recorder.State{}, false)
@@ -212,7 +208,7 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 	if c.unclosed != nil {
 		c.poll(unwell)
 	}
-	for _, e := range c.seen.Whole {
+	for _, e := range c.seen.Taken {
 		if !e.InParts {
 			l.Snapshots = append(l.Snapshots, e.Meta)
 		}
@@ -223,27 +219,27 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 	x := changes.NewIndex(a.Owner, l, a.Recorded)
 	s := &survey{at: now, ranges: x.Ranges(), segments: len(l.Segments), seen: seen, complete: complete}
 	if c.backup.BackupSpec().Continuous == nil {
-		s.ranges = c.seen.withoutSafetyRanges(s.ranges, l.Segments, c.stored.BackupStatus())
+		s.ranges = c.seen.WithoutSafetyRanges(s.ranges, l.Segments, c.stored.BackupStatus())
 	}
 	s.ranges = append([]changes.Range(nil), s.ranges[:min(len(s.ranges), 2*maxRanges)]...)
 	if tail, ok := x.Newest(seen.Source); ok && tail.Base != nil && !tail.Until.Before(seen.SegmentEnd) {
 		s.base, s.replay, s.replaySegments = new(*tail.Base), tail.Bytes, tail.Segments
 		s.isGrowing = len(s.ranges) > 0 && s.ranges[0].ToRevision == tail.Last && !s.ranges[0].To.Before(tail.Until)
 	}
-	c.cutoff = c.seen.cutoff(c.backup.BackupSpec(), now)
+	c.cutoff = c.seen.Cutoff(backup.PolicyOf(c.backup), now)
 	c.retention = x.Retain(c.cutoff)
 	if check, ok := x.NextCheck(); ok && len(check.Segments) <= maxVerified {
 		c.check = &check
 	}
-	c.earlierEtcds = c.seen.earlierEtcds(c.backup, x.EarlierEtcds())
+	c.earlierEtcds = c.seen.EarlierEtcds(x.EarlierEtcds(), func(s changes.LastState) string { return restoreCommand(c.backup, s) })
 	r.locked(func() {
 		r.survey = s
 		r.noteSavedLeases(l.Snapshots, seen.Source)
 	})
-	rule := lifecycleOf(c.backup.BackupSpec())
-	problems := rule.unexplained(x.Problems(), now)
+	rule := backup.PolicyOf(c.backup).Lifecycle()
+	problems := rule.Unexplained(x.Problems(), now)
 	if c.backup.BackupSpec().Continuous != nil && !c.mayListOtherStore() && !r.state().isHeld() {
-		problems = append(problems, rule.lostWindowStart(c.stored.BackupStatus().Continuous, s.ranges, c.cutoff)...)
+		problems = append(problems, rule.LostWindowStart(c.stored.BackupStatus().Continuous, s.ranges, c.cutoff)...)
 	}
 	c.warnOfProblems(problems)
 	return x

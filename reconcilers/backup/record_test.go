@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -243,23 +244,23 @@ func TestNeedsSnapshot(t *testing.T) {
 }
 
 func TestSnapshotsForARecordingAreLimited(t *testing.T) {
-	var c Catalog
+	var c backup.Catalog
 	take := func(at time.Time, forRecording bool) {
-		c.add(Entry{Meta: snapshot.Meta{Name: snapshot.SnapshotName(at), Time: at, ForRecording: forRecording, Verified: &snapshot.Verified{}}})
+		c.Add(backup.Entry{Meta: snapshot.Meta{Name: snapshot.SnapshotName(at), Time: at, ForRecording: forRecording, Verified: &snapshot.Verified{}}})
 	}
 	take(start.Add(-time.Hour), false)
 	now := start
-	for take(now, true); len(c.Whole) < 250; take(now, true) {
-		now = nextBase(baseMissing, c.earlier(now), now)
+	for take(now, true); len(c.Taken) < 250; take(now, true) {
+		now = nextBase(baseMissing, c.Past(now), now)
 	}
-	if second, last := c.Whole[247].Time.Sub(start), now.Sub(c.Whole[1].Time); second != firstBasePause || last != lastBasePause {
+	if second, last := c.Taken[247].Time.Sub(start), now.Sub(c.Taken[1].Time); second != firstBasePause || last != lastBasePause {
 		t.Errorf("the pauses grow from %v to %v", second, last)
 	}
-	if slices.ContainsFunc(c.surplus(1, v1alpha1.KeepPolicy{}, now), func(e Entry) bool { return !e.ForRecording }) {
+	if slices.ContainsFunc(c.PlanPrune(backup.Policy{Retention: 1}, backup.Holds{}, now).Snapshots, func(e backup.Entry) bool { return !e.ForRecording }) {
 		t.Error("the scheduled snapshot is pushed out")
 	}
-	spec := v1alpha1.TalosEtcdBackupSpec{Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: 1000 * time.Hour}}}
-	if got := c.cutoff(spec, now); !got.Equal(c.Whole[maxBases-1].Time) {
+	spec := backup.Policy{Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: 1000 * time.Hour}}}
+	if got := c.Cutoff(spec, now); !got.Equal(c.Taken[199].Time) {
 		t.Errorf("the window begins at %v", got)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -153,7 +154,7 @@ func (p *reporter) requestReconcile() {
 		wait = min(wakePause+time.Duration(state.survey.segments)*listingCost, maxWakePause)
 	}
 	if isPending := !p.reconcileAt.Before(now); !isPending {
-		p.reconcileAt = later(now, p.reconcileAt.Add(wait))
+		p.reconcileAt = backup.Later(now, p.reconcileAt.Add(wait))
 	}
 	p.recordings.wake(kindOf(p.backup), client.ObjectKeyFromObject(p.backup), p.reconcileAt.Sub(now))
 }
@@ -207,5 +208,5 @@ func describeRecording(c *backupCycle) {
 		return
 	}
 	behindSince := cmp.Or(status.Continuous.RecordedUntil, &c.Condition(v1alpha1.ConditionRecording).LastTransitionTime)
-	c.Metrics.recording(c.backup, intervalOf(c.backup), max(0, c.Clock.Since(behindSince.Time)))
+	c.Metrics.recording(c.backup, backup.PolicyOf(c.backup).Interval(), max(0, c.Clock.Since(behindSince.Time)))
 }

@@ -21,10 +21,12 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -109,7 +111,7 @@ func (c *safetyCycle) prepareFirstPart(ctx context.Context) error {
 	c.AgainWithin(unwell) // The end of the operation starts no reconcile.
 	c.firstPart = firstPartNotDue
 	if status == nil {
-		isListed := slices.ContainsFunc(c.seen.snapshots(), func(s v1alpha1.Snapshot) bool { return !s.Time.Before(&request.Since) })
+		isListed := slices.ContainsFunc(c.seen.StatusSnapshots(), func(s v1alpha1.Snapshot) bool { return !s.Time.Before(&request.Since) })
 		if !isListed {
 			c.firstPart = partsUnsupported
 		}
@@ -144,7 +146,7 @@ func (c *safetyCycle) prepareFirstPart(ctx context.Context) error {
 // offerFirstPart verifies the changes so far, and reports that the writes can be stopped. After a restart of the
 // manager or of the recorder, it continues with the first part in the status.
 func (c *safetyCycle) offerFirstPart(ctx context.Context) error {
-	if !c.isSaving() || guard.Answered(c.inParts, c.seen.snapshots(), c.Clock.Now()) {
+	if !c.isSaving() || guard.Answered(c.inParts, c.seen.StatusSnapshots(), c.Clock.Now()) {
 		return nil
 	}
 	status, running := c.backup.BackupStatus().Safety, c.recording.current()
@@ -152,17 +154,17 @@ func (c *safetyCycle) offerFirstPart(ctx context.Context) error {
 	if was := c.recording.secondPart(); name == "" || was != nil && was.Recorder == running && was.Base.Name == name {
 		return nil
 	}
-	i := slices.IndexFunc(c.seen.Whole, func(e Entry) bool { return e.Name == name })
+	i := slices.IndexFunc(c.seen.Taken, func(e backup.Entry) bool { return e.Name == name })
 	if i < 0 || running == nil {
 		status.Failure = fmt.Sprintf("Snapshot %s or the recording of the later changes is gone.", name)
 		return nil
 	}
-	if mayBeWrong(c.seen.Whole[i].Meta, c.recording.state().mismatch) {
+	if mayBeWrong(c.seen.Taken[i].Meta, c.recording.state().mismatch) {
 		status.Failure = failureText("Cannot save the changes", errMismatch)
 		return nil
 	}
 	second := &secondPart{
-		Saving: recorder.Saving{Recorder: running, Base: c.seen.Whole[i].Meta}, requested: status.Requested, status: &c.recording.status,
+		Saving: recorder.Saving{Recorder: running, Base: c.seen.Taken[i].Meta}, requested: status.Requested, status: &c.recording.status,
 		etcd: client.ObjectKey{Namespace: c.backup.GetNamespace(), Name: c.backup.BackupSpec().ClusterRef.Name},
 	}
 	if err := c.catchUp(ctx, second); ctx.Err() != nil {
@@ -262,7 +264,7 @@ func (r *Reconciler) reportSecondPart(ctx context.Context, name client.ObjectKey
 			if s := &b.Status; failure != nil {
 				s.Safety.Failure = failureText("Cannot save the last changes", failure)
 			} else if !slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == second.saved.Name }) {
-				s.Snapshots = append(Catalog{}.listOf([]Entry{{Meta: second.saved.Meta()}}, false), s.Snapshots[:min(len(s.Snapshots), maxListed-1)]...)
+				s.Snapshots = append([]v1alpha1.Snapshot{stored.Listed(second.saved.Meta())}, s.Snapshots[:min(len(s.Snapshots), backup.MaxListed-1)]...)
 			}
 		})
 		if !apierrors.IsConflict(err) {

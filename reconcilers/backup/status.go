@@ -48,7 +48,7 @@ func (c *summary) status(ctx context.Context) error {
 	c.warnOfLowSpace()
 	c.reportRetention()
 	c.subject.report()
-	if c.seen != nil && c.seen.recordsErr == nil && len(c.seen.records) == 0 {
+	if c.seen != nil && c.seen.RecordsErr == nil && len(c.seen.Records) == 0 {
 		meta.RemoveStatusCondition(&s.Conditions, v1alpha1.ConditionMergeFailed)
 	}
 	c.Metrics.observeConditions(c.backup)
@@ -77,39 +77,39 @@ func (c *summary) status(ctx context.Context) error {
 func (c *summary) verdict() {
 	is := metav1.ConditionFalse
 	switch ready := c.Condition(v1alpha1.ConditionReady); {
-	case c.trouble != nil && c.trouble.reason == v1alpha1.ReasonEtcdNotRunning && len(c.seen.Whole) == 0: // Both may be new.
+	case c.trouble != nil && c.trouble.reason == v1alpha1.ReasonEtcdNotRunning && len(c.seen.Taken) == 0: // Both may be new.
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, c.trouble.text)
 	case c.trouble != nil && (c.restoreOverdue || c.trouble.reason != v1alpha1.ReasonRestoreInProgress && c.trouble.reason != v1alpha1.ReasonHibernated):
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.trouble.reason, c.trouble.text)
 	case c.memory.get().snapshots.failures > 0 && ready != nil && ready.Status == is:
 		// It is said why, and the next attempt is to come.
-	case c.seen == nil || len(c.seen.listed()) == 0:
+	case c.seen == nil || len(c.seen.Listed()) == 0:
 		text := "The store has no snapshots yet."
 		if c.seen != nil && len(c.seen.NotTaken) > 0 {
 			text = "The store has only imported or derived snapshots."
 		}
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	default:
-		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.earlierEtcds, c.seen.Whole[0].Revision))
+		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.earlierEtcds, c.seen.Taken[0].Revision))
 	}
 }
 
 func (c *summary) newest() string {
-	e := c.seen.newest(c.Clock.Now())
+	e := c.seen.Newest(c.Clock.Now())
 	if e == nil {
-		e = &c.seen.Whole[0]
+		e = &c.seen.Taken[0]
 	}
 	if e.InParts && c.Condition(v1alpha1.ConditionMergeFailed) != nil {
-		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; its two parts are not merged, see the condition MergeFailed.", len(c.seen.listed()), e.Name, e.Revision)
+		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; its two parts are not merged, see the condition MergeFailed.", len(c.seen.Listed()), e.Name, e.Revision)
 	}
 	if e.InParts {
-		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; it is verified, and its two parts are merged after the restore.", len(c.seen.listed()), e.Name, e.Revision)
+		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; it is verified, and its two parts are merged after the restore.", len(c.seen.Listed()), e.Name, e.Revision)
 	}
 	var members []string
 	for _, m := range e.Members {
 		members = append(members, m.Name)
 	}
-	text := fmt.Sprintf("Snapshots: %d. The latest, %s, has %d keys at revision %d and members %s", len(c.seen.listed()), e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
+	text := fmt.Sprintf("Snapshots: %d. The latest, %s, has %d keys at revision %d and members %s", len(c.seen.Listed()), e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
 	if e.Verified == nil {
 		return text + "; it has not been verified."
 	}
@@ -153,10 +153,10 @@ func (c *summary) abnormal() {
 
 // warnOfLowSpace warns before a growing database loses its backups.
 func (c *summary) warnOfLowSpace() {
-	if c.seen == nil || len(c.seen.Whole) == 0 {
+	if c.seen == nil || len(c.seen.Taken) == 0 {
 		return
 	}
-	text := snapshot.RoomWarning(cmp.Or(c.Scratch, os.TempDir()), c.seen.Whole[0].PlainSize)
+	text := snapshot.RoomWarning(cmp.Or(c.Scratch, os.TempDir()), c.seen.Taken[0].PlainSize)
 	c.setWarning(v1alpha1.ConditionScratchSpaceLow, v1alpha1.ReasonDatabaseGrowing, text)
 }
 

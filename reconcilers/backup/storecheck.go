@@ -116,7 +116,7 @@ func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bo
 	} else {
 		// Before the first snapshot, the response for a missing object shows whether the signature is accepted.
 		name := snapshot.SnapshotName(c.Clock.Now())
-		if newest := c.seen.newest(c.Clock.Now()); newest != nil {
+		if newest := c.seen.Newest(c.Clock.Now()); newest != nil {
 			name = newest.Name
 		}
 		result = judgeLink(checker.CheckLink(ctx, snapshot.MetaName(name)))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd/login"
@@ -26,18 +27,18 @@ type taker struct {
 // decide gathers the demands, and finds the snapshot that is due.
 func (c *taker) decide(context.Context) error {
 	now := c.Clock.Now()
-	scheduled, err := snapshot.Due(c.backup.BackupSpec().Schedule, later(c.seen.latest(now), c.backup.GetCreationTimestamp().Time))
+	scheduled, err := snapshot.Due(c.backup.BackupSpec().Schedule, backup.Later(c.seen.LastScheduled(now), c.backup.GetCreationTimestamp().Time))
 	if err != nil {
 		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.", true})
 	}
 	c.dueAt = scheduled
 	d := demands{scheduled: scheduled, etcd: c.subject.request(), firstPart: c.safety.firstPart, failures: c.memory.get().snapshots}
 	d.hasUnsavedVersion = c.subject.unsavedVersion() != nil
-	if newest := c.seen.newest(now); newest != nil && newest.DataDisputed {
+	if newest := c.seen.Newest(now); newest != nil && newest.DataDisputed {
 		cluster, _ := c.subject.watched()
 		d.followsDispute = !cluster.disputed && !cluster.isOverwritten
 	}
-	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
+	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.StatusSnapshots(), now)
 	if request := c.userRequest(); request != c.backup.BackupStatus().ObservedBackupRequest {
 		d.request, d.retries = request, c.memory.get().retries
 	}
@@ -46,15 +47,15 @@ func (c *taker) decide(context.Context) error {
 		d.base = state.needsSnapshot()
 		if d.base != noBaseNeeded {
 			// A snapshot's time has to show that it follows a mismatch.
-			d.baseAt = later(nextBase(d.base, c.seen.earlier(now), now), state.mismatch.Add(time.Second))
+			d.baseAt = backup.Later(nextBase(d.base, c.seen.Past(now), now), state.mismatch.Add(time.Second))
 		}
 		r.locked(func() {
-			r.baseAt = later(d.baseAt, d.failures.until())
+			r.baseAt = backup.Later(d.baseAt, d.failures.until())
 			r.isBaseWithheld = d.withholdsBase()
 		})
 	}
-	if c.seen.lacksCurrent() && kindOf(c.backup) == externalKind && c.backup.BackupSpec().Continuous == nil {
-		d.base, d.baseAt = historyUnsaved, nextBase(historyUnsaved, c.seen.earlier(now), now)
+	if c.seen.LacksCurrent() && kindOf(c.backup) == externalKind && c.backup.BackupSpec().Continuous == nil {
+		d.base, d.baseAt = historyUnsaved, nextBase(historyUnsaved, c.seen.Past(now), now)
 	}
 	c.due = nextSnapshot(d, now)
 	if d.etcd != nil && !d.etcd.InParts && now.Unix() <= d.etcd.Since.Unix() {
@@ -72,8 +73,8 @@ func (c *taker) snapshot(ctx context.Context) error {
 		c.AgainWithin(wait)
 		return nil
 	}
-	if now := c.Clock.Now(); c.seen.has(snapshot.SnapshotName(now)) {
-		if c.seen.crowded(now) {
+	if now := c.Clock.Now(); c.seen.HasName(snapshot.SnapshotName(now)) {
+		if c.seen.IsCrowded(now) {
 			return c.stop(trouble{v1alpha1.ReasonStoreUnusable, "Cannot take a snapshot: every snapshot name for the next minute is taken by an object that Quorate did not write. Delete these objects from the store.", true})
 		}
 		c.awaitsFreeName = true
@@ -149,7 +150,7 @@ func (c *taker) progressWriter(ctx context.Context) (report func(progress.Report
 // fails afterwards, it is not taken again.
 func (c *taker) taken(ctx context.Context, meta snapshot.Meta) error {
 	c.took = meta.Name
-	c.seen.add(Entry{Meta: meta})
+	c.seen.Add(backup.Entry{Meta: meta})
 	c.remember()
 	if c.due.request != "" {
 		c.backup.BackupStatus().ObservedBackupRequest = c.due.request
@@ -190,7 +191,7 @@ func (c *taker) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	}
 	taking := stored.Taking{
 		Store: c.store, Key: c.keys.Key, Inspector: c.Inspector, Scratch: c.Scratch, Now: c.Clock.Now,
-		Earlier: c.seen.earlier(now), WithoutQuorum: isSafety,
+		Earlier: c.seen.Past(now), WithoutQuorum: isSafety,
 	}
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()

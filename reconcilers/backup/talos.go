@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -54,7 +55,7 @@ func (c *talosSubject) observe(ctx context.Context) error {
 	if c.bundle, err = c.Plane.Bundle(ctx, c.cluster); err != nil {
 		return c.failed(err)
 	}
-	if c.keys, err = KeysOf(ctx, c.Live, c.cluster); err != nil {
+	if c.keys, err = keyring.OfCluster(ctx, c.Live, c.cluster); err != nil {
 		return c.failed(err)
 	}
 	c.machines, err = c.Plane.Machines(ctx, c.object.Namespace, c.cluster.Name)
@@ -119,7 +120,7 @@ func (c *talosSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	if err := c.Live.List(ctx, all, client.InNamespace(c.object.Namespace)); err != nil {
 		return nil, fmt.Errorf("list TalosOperations: %w", err)
 	}
-	names := c.seen.daysBeforeRestore(c.Clock.Now())
+	names := c.seen.DaysBeforeRestore(c.Clock.Now())
 	for _, op := range all.Items {
 		if r := op.Spec.EtcdRestore; r != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[r.Snapshot] = true

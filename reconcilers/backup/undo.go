@@ -55,7 +55,7 @@ func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (fr
 
 // free waits for a second of which there is no snapshot.
 func (c *taker) free(ctx context.Context) error {
-	for c.seen.has(snapshot.SnapshotName(c.Clock.Now())) {
+	for c.seen.HasName(snapshot.SnapshotName(c.Clock.Now())) {
 		if err := pause.For(ctx, turnPause); err != nil {
 			return err
 		}

@@ -63,7 +63,7 @@ func (c *verifier) verifyChanges(ctx context.Context) error {
 		r.nextCheck = c.Clock.Now().Add(verifyPause)
 		c.AgainWithin(soonest)
 	case errors.Is(err, changes.ErrBroken):
-		r.locked(func() { r.suspect = c.seen.Whole[0].Name })
+		r.locked(func() { r.suspect = c.seen.Taken[0].Name })
 		text := fmt.Sprintf("The changes between snapshots %s and %s failed their verification: %s", check.Base.Name, check.Against.Name, conditions.Sentence(err))
 		if err := c.setAside(ctx, a, check.Segments); err != nil {
 			text += " Do not restore to that period, which could not be removed: " + conditions.Sentence(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -38,22 +39,12 @@ func versionsToSave(e *v1alpha1.Etcd) (versions [][]string) {
 	return versions
 }
 
-// savedVersions returns the snapshots of a dispute's versions, oldest first.
-func (c Catalog) savedVersions(dispute time.Time) (saved []Entry) {
-	for _, e := range slices.Backward(c.Whole) {
-		if e.VersionOf(dispute) != nil {
-			saved = append(saved, e)
-		}
-	}
-	return saved
-}
-
 // unsavedVersion returns the members of a version without a snapshot, or nil. Members leave and join a
 // group, so one member in common is enough.
 func (c *etcdSubject) unsavedVersion() []string {
 	dispute := c.etcd.Status.Repair.DisputedSince.Time
 	var saved []string
-	for _, e := range c.seen.savedVersions(dispute) {
+	for _, e := range c.seen.SavedVersions(dispute) {
 		saved = append(saved, e.VersionOf(dispute)...)
 	}
 	for _, members := range versionsToSave(c.etcd) {
@@ -81,7 +72,7 @@ func (c *etcdSubject) report() {
 	var descriptions []string
 	if c.etcd != nil { // A dispute that continues after an overwrite has a new time.
 		for _, dispute := range slices.CompactFunc([]time.Time{c.etcd.Status.Repair.OverwrittenDispute.Time, c.etcd.Status.Repair.DisputedSince.Time}, time.Time.Equal) {
-			if saved := c.seen.savedVersions(dispute); len(saved) > 0 {
+			if saved := c.seen.SavedVersions(dispute); len(saved) > 0 {
 				descriptions = append(descriptions, describeVersions(c.object, dispute, saved))
 			}
 		}
@@ -93,7 +84,7 @@ func (c *etcdSubject) report() {
 	}
 }
 
-func describeVersions(b *v1alpha1.EtcdBackup, dispute time.Time, saved []Entry) string {
+func describeVersions(b *v1alpha1.EtcdBackup, dispute time.Time, saved []backup.Entry) string {
 	var sentences []string
 	for _, e := range saved {
 		var names []string

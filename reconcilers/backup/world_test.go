@@ -45,6 +45,8 @@ var (
 	errKilled = errors.New("killed")
 )
 
+const day = 24 * time.Hour
+
 var bundleYAML = sync.OnceValues(func() ([]byte, error) {
 	b, err := secrets.NewBundle(secrets.NewClock(), config.TalosVersion1_6)
 	if err != nil {

@@ -2,20 +2,16 @@ package backup
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/siderolabs/talos/pkg/machinery/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
-	"go.yaml.in/yaml/v3"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -88,23 +84,6 @@ func (f *forger) forge(t *testing.T) (name string, data []byte) {
 	return name, data
 }
 
-func keyAndBundle(t *testing.T) *snapshot.Key {
-	t.Helper()
-	b, err := secrets.NewBundle(secrets.NewClock(), config.TalosVersion1_6)
-	if err != nil {
-		t.Fatal(err)
-	}
-	data, err := yaml.Marshal(b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	key, err := snapshot.DeriveKey(data)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
 // Whatever somebody without the key writes beside snapshots: none of it is listed, and no good
 // snapshot is removed for it.
 func TestForgedMetadata(t *testing.T) {
@@ -113,25 +92,27 @@ func TestForgedMetadata(t *testing.T) {
 	}
 	const hours, unsigned, forgeries = 48, 8, 100_000
 	seed := rand.Uint64()
-	f := &forger{Rand: rand.New(rand.NewPCG(seed, 0)), good: map[string][]byte{}, key: keyAndBundle(t)}
-	of := owner{"default", "quay", "id", keyAndBundle(t), snapshot.Known{Signed: true, Unsigned: map[string]snapshot.Remembered{}}, false}
+	f := &forger{Rand: rand.New(rand.NewPCG(seed, 0)), good: map[string][]byte{}, key: sample.Key("forger")}
+	of := changes.Owner{Namespace: "default", Cluster: "quay", TalosClusterID: "id"}
+	known := snapshot.Known{Signed: true, Unsigned: map[string]snapshot.Remembered{}}
+	reader := stored.Reader{Key: sample.Key("quay"), Known: known, Owns: of.Manages}
 	var objects []store.Info
 	good := map[string]stored.Description{}
 	for hour := range hours {
 		at := start.Add(time.Duration(hour-hours) * time.Hour)
 		m := snapshot.Meta{
-			Name: snapshot.SnapshotName(at), Time: at, Namespace: of.namespace, Cluster: of.cluster, TalosClusterID: of.id, Revision: int64(1000 + hour), Keys: 12,
+			Name: snapshot.SnapshotName(at), Time: at, Namespace: of.Namespace, Cluster: of.Cluster, TalosClusterID: of.TalosClusterID, Revision: int64(1000 + hour), Keys: 12,
 			Size: 5000, PlainSize: 4128, Sum: "sha256:1", PlainSum: "sha256:2", Verified: &snapshot.Verified{Keys: 12, At: at}, Quorum: &snapshot.Quorum{Answered: true},
 		}
-		data, err := m.Sign(of.key)
+		data, err := m.Sign(reader.Key)
 		if hour < unsigned {
 			data, err = m.Encode()
-			of.known.Unsigned[m.Name] = snapshot.Remembered{Size: m.Size, Revision: m.Revision, Sum: snapshot.SumOf(data)}
+			known.Unsigned[m.Name] = snapshot.Remembered{Size: m.Size, Revision: m.Revision, Sum: snapshot.SumOf(data)}
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.good[m.Name], f.names, good[m.Name] = data, append(f.names, m.Name), of.reader(nil, nil).Judge(data, m.Name, true)
+		f.good[m.Name], f.names, good[m.Name] = data, append(f.names, m.Name), reader.Judge(data, m.Name, true)
 		objects = append(objects, store.Info{Name: m.Name, Size: m.Size, Modified: at})
 	}
 	for range forgeries / 100 {
@@ -141,16 +122,16 @@ func TestForgedMetadata(t *testing.T) {
 			if _, ok := metas[name]; !ok {
 				all = append(all, store.Info{Name: name, Size: 5000, Modified: start.Add(-1000 * time.Hour)})
 			}
-			metas[name], forged[name] = of.reader(nil, nil).Judge(data, name, true), string(data)
+			metas[name], forged[name] = reader.Judge(data, name, true), string(data)
 		}
-		c := of.arrange(all, metas)
-		for _, e := range c.Whole {
+		c := arrange(all, metas, true)
+		for _, e := range c.Taken {
 			if text, ok := forged[e.Name]; ok {
 				t.Fatalf("seed %d: %s is listed with\n%s", seed, e.Name, text)
 			}
 		}
-		if want := hours - count(f.names, forged); len(c.Whole) != want {
-			t.Fatalf("seed %d: %d are listed of %d good ones", seed, len(c.Whole), want)
+		if want := hours - count(f.names, forged); len(c.Taken) != want {
+			t.Fatalf("seed %d: %d are listed of %d good ones", seed, len(c.Taken), want)
 		}
 		now := start.Add(1000 * time.Hour)
 		if gone, left := c.surplus(hours, v1alpha1.KeepPolicy{}, now), c.leftovers(now); len(gone)+len(left) > 0 {
@@ -166,15 +147,4 @@ func count(names []string, in map[string]string) (n int) {
 		}
 	}
 	return n
-}
-
-// What a name says is all that a message repeats of somebody else's text.
-func TestUnprovedTextIsShort(t *testing.T) {
-	var all []Unproved
-	for n := range 1000 {
-		all = append(all, Unproved{snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), errResized})
-	}
-	if text := unprovedText(all, talosKind); !strings.Contains(text, fmt.Sprintf(" and %d more, which Quorate does not list", 1000-maxNamed)) || len(text) > 700 {
-		t.Errorf("got %s", text)
-	}
 }

@@ -1,0 +1,153 @@
+package backup
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// maxAhead is how far the clock of an earlier process may have been ahead.
+const maxAhead = 10 * time.Minute
+
+// Catalog classifies the snapshots in a repository.
+type Catalog struct {
+	// Taken are the complete snapshots that were taken of the cluster, newest first.
+	Taken []Entry
+	// NotTaken are imported and derived snapshots, newest first. Their data is older than their
+	// names, so they count as no backup, and are restored only by name.
+	NotTaken []Entry
+	// Incomplete has data without metadata, and metadata without data.
+	Incomplete []store.Info
+	// Untrusted snapshots are not listed, counted or deleted.
+	Untrusted []Untrusted
+	// Foreign names the snapshots of other clusters, and those that a newer Quorate wrote. They are left alone.
+	Foreign []string
+	// Copies are the copies of snapshots that Talos restores have made.
+	Copies []store.Info
+
+	// Records are those of the safety snapshots in parts, including merged ones that are yet to be deleted. Nothing may be
+	// deleted while RecordsErr says why one cannot be read.
+	Records    []changes.Parts
+	RecordsErr error
+	// Current is the cluster that is backed up now. It is zero if that is unknown.
+	Current changes.Source
+}
+
+// Entry is a complete snapshot.
+type Entry struct {
+	snapshot.Meta
+	// MetaObject has the metadata. MetaSum is its SHA-256, if it is not signed.
+	MetaObject store.Info
+	MetaSum    string
+}
+
+// isAdditional reports whether a snapshot stays only for as long as recorded changes need it.
+func (e Entry) isAdditional() bool { return e.Kind().IsTaken() && !e.Kind().CountsForRetention() }
+
+// isOfRestore reports whether a restore took the snapshot.
+func (e Entry) isOfRestore() bool {
+	return e.Kind() == snapshot.KindSafety || e.Kind() == snapshot.KindFirstPart
+}
+
+// Untrusted is a snapshot whose metadata cannot be verified.
+type Untrusted struct {
+	Name string
+	Why  error
+}
+
+func newestFirst(a, b Entry) int { return strings.Compare(b.Name, a.Name) }
+
+// Add lists a snapshot that was just taken.
+func (c *Catalog) Add(e Entry) {
+	c.Taken = append(c.Taken, e)
+	slices.SortFunc(c.Taken, newestFirst)
+}
+
+// Others are the snapshots that count as no backup, newest first. A first part is among them for as long as
+// it is kept: it is all that is left if the second part is lost, and can be the only base of recorded changes.
+func (c Catalog) Others() []Entry {
+	out := slices.Clone(c.NotTaken)
+	for _, e := range c.Taken {
+		if c.isPart(e) {
+			out = append(out, e)
+		}
+	}
+	slices.SortFunc(out, newestFirst)
+	return out
+}
+
+// Past returns the snapshots that were taken, newest first, except those with a time in the future.
+func (c Catalog) Past(now time.Time) (out []snapshot.Meta) {
+	for _, e := range c.Taken {
+		if !e.isAhead(now) {
+			out = append(out, e.Meta)
+		}
+	}
+	return out
+}
+
+// isAhead reports whether the snapshot was taken by a clock that was so far ahead that its time means nothing.
+func (e Entry) isAhead(now time.Time) bool { return e.Time.After(now.Add(maxAhead)) }
+
+// Newest returns the newest snapshot whose time is not in the future, or nil.
+func (c Catalog) Newest(now time.Time) *Entry {
+	if i := slices.IndexFunc(c.Taken, func(e Entry) bool { return !e.isAhead(now) && !c.isPart(e) }); i >= 0 {
+		return &c.Taken[i]
+	}
+	return nil
+}
+
+// LastScheduled returns the time from which the schedule continues, or zero. Safety snapshots postpone no backup.
+func (c Catalog) LastScheduled(now time.Time) time.Time {
+	for _, e := range c.Taken {
+		switch {
+		case e.isOfRestore() || e.isAhead(now):
+		case e.Time.After(now):
+			return now
+		default:
+			return e.Time
+		}
+	}
+	return time.Time{}
+}
+
+// IsCrowded reports whether every name of the next minute is in use.
+func (c Catalog) IsCrowded(now time.Time) bool {
+	for n := range 60 {
+		if !c.HasName(snapshot.SnapshotName(now.Add(time.Duration(n) * time.Second))) {
+			return false
+		}
+	}
+	return true
+}
+
+// HasName reports whether any object uses a snapshot's name.
+func (c Catalog) HasName(name string) bool {
+	return slices.Contains(c.Foreign, name) ||
+		slices.ContainsFunc(c.Untrusted, func(u Untrusted) bool { return u.Name == name }) ||
+		slices.ContainsFunc(slices.Concat(c.Taken, c.NotTaken), func(e Entry) bool { return e.Name == name }) ||
+		slices.ContainsFunc(c.Incomplete, func(o store.Info) bool { return o.Name == name })
+}
+
+// MayHaveSegments reports whether the store may have segments of which the backup's status knows nothing:
+// those of a restore, of a deleted backup, or of an earlier Etcd.
+func (c Catalog) MayHaveSegments() bool {
+	return len(c.EarlierUIDs()) > 0 || slices.ContainsFunc(c.Taken, func(e Entry) bool { return e.isOfRestore() || e.isAdditional() })
+}
+
+// Listed are the snapshots that were taken, without the parts of others.
+func (c Catalog) Listed() []Entry { return slices.DeleteFunc(slices.Clone(c.Taken), c.isPart) }
+
+// SavedVersions returns the snapshots of a dispute's versions, oldest first.
+func (c Catalog) SavedVersions(dispute time.Time) (saved []Entry) {
+	for _, e := range slices.Backward(c.Taken) {
+		if e.VersionOf(dispute) != nil {
+			saved = append(saved, e)
+		}
+	}
+	return saved
+}

@@ -1,0 +1,65 @@
+// Package backup owns a backup in an object store. A [Repository] lists and adds snapshots, and the [Catalog] that it
+// returns decides, without any request, which of them are listed and pruned. The package needs no Kubernetes API.
+//
+// A snapshot is two objects: the encrypted data, and the signed metadata that is written once the data is verified.
+// Data without metadata is never listed, and is deleted after a day. A process may therefore die at any point.
+package backup
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// Keys encrypt and sign the snapshots of one cluster.
+type Keys struct {
+	Key *snapshot.Key
+	// Authorities and ClusterID come from a Talos cluster's secrets bundle, and are empty for any other cluster.
+	Authorities snapshot.Fingerprints
+	ClusterID   string
+}
+
+// Repository is the backup of one cluster in a store. Other clusters may share the store's prefix.
+type Repository struct {
+	changes.Archive
+}
+
+// Open returns the repository of a cluster, of which nothing is known but what the store has.
+func Open(s store.Store, key *snapshot.Key, owner changes.Owner) Repository {
+	// Only a Talos cluster can have snapshots from before there were signatures.
+	known := snapshot.Known{Signed: owner.TalosClusterID == ""}
+	return Repository{changes.Archive{Store: s, Key: key, Owner: owner, Known: known, Worker: &snapshot.Worker{}}}
+}
+
+// OpenFor returns the repository of a backup resource. Its status shows what has been removed from the store, or changed there.
+func OpenFor(b v1alpha1.Backup, s store.Store, keys Keys) Repository {
+	return Repository{changes.ArchiveOf(b, s, keys.Key, keys.ClusterID)}
+}
+
+// Addition describes a snapshot to take.
+type Addition struct {
+	// Meta says why the snapshot is taken, and of which cluster.
+	Meta snapshot.Meta
+	// Members are tried in order.
+	Members   []stored.Source
+	Inspector stored.Inspector
+	Now       func() time.Time
+}
+
+// Add takes, stores and verifies a snapshot of the first member whose data is current. A safety snapshot is taken
+// without a quorum too, because the loss of the quorum may be the reason for the restore.
+func (r Repository) Add(ctx context.Context, existing Catalog, a Addition) (snapshot.Meta, error) {
+	m, now := a.Meta, a.Now().UTC()
+	m.Name, m.Time = snapshot.SnapshotName(now), now.Truncate(time.Second)
+	m.Namespace, m.Cluster, m.KeyFingerprint = r.Owner.Namespace, r.Owner.Cluster, r.Key.Fingerprint()
+	taking := stored.Taking{
+		Store: r.Store, Key: r.Key, Inspector: a.Inspector, Scratch: r.Scratch, Now: a.Now,
+		Earlier: existing.Past(now), WithoutQuorum: m.Kind() == snapshot.KindSafety,
+	}
+	return taking.Take(ctx, m, a.Members)
+}

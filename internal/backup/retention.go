@@ -1,0 +1,160 @@
+package backup
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const (
+	day = 24 * time.Hour
+	// LeftoverAge is when an incomplete snapshot is deleted. No upload takes that long.
+	LeftoverAge = day
+	// undoAge is how long the snapshot that can undo a restore is kept, whatever the retention.
+	undoAge = 7 * day
+)
+
+// maxBases bounds the snapshots that a recording keeps, so that the status can list the scheduled ones.
+const maxBases = 200
+
+// Holds keep snapshots beyond the policy.
+type Holds struct {
+	// Pinned names the snapshots that restores need, and Bases those that recorded changes need.
+	Pinned, Bases map[string]bool
+	// Cutoff is the time for which Bases was determined. Later additional snapshots stay.
+	Cutoff time.Time
+}
+
+// PrunePlan is what may be deleted.
+type PrunePlan struct {
+	// Snapshots are sorted oldest first, because the lock on the oldest ends first.
+	Snapshots []Entry
+	Leftovers []store.Info
+}
+
+// PlanPrune decides what to delete. The caller deletes the snapshots only after the expired segments.
+func (c Catalog) PlanPrune(policy Policy, holds Holds, now time.Time) PrunePlan {
+	if c.RecordsErr != nil || policy.Lifecycle().IsSet() {
+		return PrunePlan{}
+	}
+	snapshots := append(c.surplus(int(policy.Retention), policy.Keep, now), c.expired(now)...)
+	snapshots = slices.DeleteFunc(snapshots, func(e Entry) bool {
+		return holds.Pinned[e.Name] || holds.Bases[e.Name] || e.isAdditional() && e.Time.After(holds.Cutoff)
+	})
+	slices.SortFunc(snapshots, func(a, b Entry) int { return newestFirst(b, a) })
+	return PrunePlan{Snapshots: snapshots, Leftovers: c.leftovers(now)}
+}
+
+// surplus returns the snapshots beyond retention and keep. It never returns the newest verified one, the newest one
+// that was taken with a quorum, one that can undo a recent restore, or one whose time is in the future.
+func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time) (out []Entry) {
+	byAge := keptByAge(slices.DeleteFunc(slices.Clone(c.Taken), func(e Entry) bool { return e.isAhead(now) }), keep)
+	verified := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Verified != nil && !e.isAhead(now) })
+	fresh := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Fresh() && !e.isAhead(now) })
+	kept := 0
+	for i, e := range c.Taken {
+		switch {
+		case c.leadsBack(i, now), e.isAhead(now):
+		case e.isAdditional() && i != verified && i != fresh: // Its recording pins it for as long as it is needed.
+			out = append(out, e)
+		case e.isAdditional():
+		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.
+		case kept < retention || i == verified || i == fresh || byAge[e.Name]:
+			kept++
+		default:
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// keptByAge returns the names of the last snapshots of the most recent days, weeks and months. Only periods with a
+// snapshot count, so neither an outage nor a step of the clock empties the store. entries are sorted newest first.
+func keptByAge(entries []Entry, keep v1alpha1.KeepPolicy) map[string]bool {
+	names := map[string]bool{}
+	keepLast := func(count int32, startOf func(time.Time) time.Time) {
+		var period time.Time
+		for _, e := range entries {
+			// A safety snapshot has the data that somebody chose to replace.
+			isSound := !e.isAdditional() && !e.isOfRestore() && !e.DataDisputed && !e.WithoutQuorum()
+			if start := startOf(e.Time.UTC()); count > 0 && isSound && !start.Equal(period) {
+				names[e.Name], period = true, start
+				count--
+			}
+		}
+	}
+	keepLast(keep.Daily, func(t time.Time) time.Time { return t.Truncate(day) })
+	keepLast(keep.Weekly, func(t time.Time) time.Time { return t.Truncate(7 * day) }) // The zero time is a Monday.
+	keepLast(keep.Monthly, func(t time.Time) time.Time { return t.Truncate(day).AddDate(0, 0, 1-t.Day()) })
+	return names
+}
+
+// DaysBeforeRestore returns the last snapshot of each day before a restore of the last week. A Talos restore also
+// reverts the backup's spec, and the user needs time to set spec.keep again.
+func (c Catalog) DaysBeforeRestore(now time.Time) map[string]bool {
+	var before []Entry
+	if i := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.UndoOf != "" && now.Sub(e.Time) < undoAge }); i >= 0 {
+		before = slices.DeleteFunc(slices.Clone(c.Taken), func(e Entry) bool { return !e.Time.Before(c.Taken[i].Time.Truncate(day)) })
+	}
+	return keptByAge(before, v1alpha1.KeepPolicy{Daily: MaxListed})
+}
+
+// expired are the derived snapshots that are older than a week. Imports are never deleted: each may be
+// the only copy, and a restoreFrom anywhere may name it.
+func (c Catalog) expired(now time.Time) (out []Entry) {
+	for _, e := range c.NotTaken {
+		if e.Kind() == snapshot.KindDerived && now.Sub(e.Time) >= undoAge {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// leadsBack reports whether a snapshot can undo a restore of the last week. That is a safety snapshot, or the last
+// one before the revision fell, which happens if somebody restores etcd without Quorate.
+func (c Catalog) leadsBack(i int, now time.Time) bool {
+	e := c.Taken[i]
+	if e.UndoOf != "" {
+		return now.Sub(e.Time) < undoAge
+	}
+	return i > 0 && 0 < c.Taken[i-1].Revision && c.Taken[i-1].Revision < e.Revision && now.Sub(c.Taken[i-1].Time) < undoAge
+}
+
+// leftovers returns the objects that have been incomplete for a day, and the copies of restores that never began or did not end.
+func (c Catalog) leftovers(now time.Time) (out []store.Info) {
+	for _, o := range slices.Concat(c.Incomplete, c.Copies) {
+		if now.Sub(o.Modified) >= LeftoverAge {
+			out = append(out, o)
+		}
+	}
+	return out
+}
+
+// Cutoff returns the earliest time that must stay restorable. Without spec.continuous, the changes
+// stay for as long as the retention keeps a snapshot before them.
+func (c Catalog) Cutoff(policy Policy, now time.Time) time.Time {
+	var counted, bases []time.Time
+	for i, e := range c.Taken {
+		switch {
+		case e.isAhead(now):
+		case e.isAdditional():
+			bases = append(bases, e.Time)
+		case !c.leadsBack(i, now) && !e.DataDisputed:
+			counted = append(counted, e.Time)
+		}
+	}
+	var at time.Time
+	switch kept := max(1, int(policy.Retention)); {
+	case policy.Continuous != nil:
+		at = now.Add(-policy.window())
+	case len(counted) >= kept:
+		at = counted[kept-1]
+	}
+	if len(bases) >= maxBases {
+		return Later(at, bases[maxBases-1])
+	}
+	return at
+}
