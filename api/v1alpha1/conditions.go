@@ -45,6 +45,9 @@ const (
 	// ConditionSnapshotsVanished means that listed snapshots have disappeared from the object
 	// store, and that the controller did not delete them. The condition stays for one day.
 	ConditionSnapshotsVanished = "SnapshotsVanished"
+	// ConditionConcurrentHistory means that another cluster, such as a restored copy, has recently written
+	// snapshots into the same prefix with this backup's name and keys.
+	ConditionConcurrentHistory = "ConcurrentHistory"
 	// ConditionMergeFailed means that the parts of a safety snapshot could not be merged into an
 	// ordinary snapshot. The parts are kept.
 	ConditionMergeFailed = "MergeFailed"

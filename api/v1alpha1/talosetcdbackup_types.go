@@ -204,9 +204,9 @@ type TalosEtcdBackupStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
-	// otherSnapshots lists the imported and derived snapshots and the first parts
-	// of safety snapshots, newest first, at most 500. They count as no backup and
-	// are never the default snapshot.
+	// otherSnapshots lists the imported, derived and concurrent snapshots and the
+	// first parts of safety snapshots, newest first, at most 500. They count as no
+	// backup and are never the default snapshot.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500
@@ -325,9 +325,10 @@ type Snapshot struct {
 	// otherSnapshots. Recorded changes may need it as their base.
 	// +optional
 	FirstPart bool `json:"firstPart,omitempty"`
-	// additional is true if the snapshot was taken only for the continuous
-	// backup. It does not count towards the retention, and is deleted when the
-	// window no longer needs it.
+	// additional is true if the snapshot was taken only for the continuous backup,
+	// or after a restore. It does not count towards the retention. It is deleted
+	// when the window no longer needs it or, without a window, together with the
+	// snapshot before it.
 	// +optional
 	Additional bool `json:"additional,omitempty"`
 	// withoutQuorum is true if etcd had no quorum when the snapshot was taken.
@@ -343,6 +344,15 @@ type Snapshot struct {
 	// same name, or of an external cluster before it was restored or replaced.
 	// +optional
 	OfEarlierEtcd bool `json:"ofEarlierEtcd,omitempty"`
+	// concurrent is true if the snapshot was taken of another cluster that ran at
+	// the same time with this backup's name and keys, such as a restored copy. It
+	// is listed in otherSnapshots, and is never deleted.
+	// +optional
+	Concurrent bool `json:"concurrent,omitempty"`
+	// keptUntil is set if somebody has put the snapshot back into the object
+	// store. It is not deleted before that time, whatever the retention.
+	// +optional
+	KeptUntil *metav1.Time `json:"keptUntil,omitempty"`
 	// authenticationEnabled is true if the snapshot's metadata says that etcd
 	// required authentication. Older versions of Quorate did not record that.
 	// +optional
@@ -362,7 +372,9 @@ type Snapshot struct {
 
 // IsTaken reports whether the snapshot was taken as a backup of the cluster at its time. An imported or derived one has
 // older data, and a first part has the data that a restore replaces. None is a default of a restore or proof of a recent backup.
-func (s Snapshot) IsTaken() bool { return !s.Imported && s.DerivedFrom == "" && !s.FirstPart }
+func (s Snapshot) IsTaken() bool {
+	return !s.Imported && s.DerivedFrom == "" && !s.FirstPart && !s.Concurrent
+}
 
 // TalosEtcdBackupList is a list of TalosEtcdBackup.
 //
