@@ -276,7 +276,7 @@ SKIP_WITH_RACE = ^Test(Memory|LimitOfMemory)$$
 
 .PHONY: test-race-backup
 test-race-backup: ## Run the tests of the backup's packages with the race detector (needs a C compiler)
-	CGO_ENABLED=1 go test -race -timeout 60m -skip '$(SKIP_WITH_RACE)' ./reconcilers/backup ./internal/snapshot/...
+	CGO_ENABLED=1 go test -race -timeout 60m -skip '$(SKIP_WITH_RACE)' ./reconcilers/backup ./internal/backup/... ./internal/snapshot/...
 
 .PHONY: bench-segments
 bench-segments: ## Compare a store of 50,000 segments with one of 200,000, and measure the memory of four such backups

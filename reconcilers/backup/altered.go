@@ -20,28 +20,18 @@ const (
 	maxNamed = 5
 )
 
-// altered sets the conditions about what others did in the store.
-func (c *summary) altered() {
+// reportAlterations sets the conditions about what others did in the store.
+func (c *summary) reportAlterations() {
 	all := &c.backup.BackupStatus().Conditions
-	if c.seen != nil {
-		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Untrusted, kindOf(c.backup)))
-		c.changedInStore(v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
+	if c.out.Catalog != nil {
+		setChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.out.Catalog.Untrusted, kindOf(c.backup)))
 	}
-	if len(c.vanished) > 0 {
+	if len(c.out.Vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
-		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, vanishedText(c.vanished, c.left))
-	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil && c.Clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
+		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, vanishedText(c.out.Vanished, c.out.Remaining))
+	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil && c.clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished)
 	}
-}
-
-// changedInStore sets a condition, or removes it where there is nothing to say.
-func (c *summary) changedInStore(kind, text string) {
-	if text == "" {
-		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, kind)
-		return
-	}
-	c.SetCondition(kind, true, v1alpha1.ReasonChangedInStore, text)
 }
 
 func markerText(doubt error) string {
@@ -89,4 +79,13 @@ func (c *summary) warnOfAltered(was []metav1.Condition) {
 		}
 		c.Warn(kind, is.Message)
 	}
+}
+
+// setChangedInStore sets a condition, or removes it if text is empty.
+func setChangedInStore(f frame, kind, text string) {
+	if text == "" {
+		f.RemoveConditions(kind)
+		return
+	}
+	f.SetCondition(kind, true, v1alpha1.ReasonChangedInStore, text)
 }

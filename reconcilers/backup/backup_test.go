@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -54,7 +55,7 @@ const waiting = "The store has no snapshots yet. The next snapshot is due at 203
 // covers: C-4
 func TestScheduled(t *testing.T) {
 	w := newWorld(t)
-	if again := w.reconcile().RequeueAfter; again != usual {
+	if again := w.reconcile().RequeueAfter; again != engine.RelistEvery {
 		t.Errorf("again after %v", again)
 	}
 	w.is("Ready", metav1.ConditionFalse, v1alpha1.ReasonNoSnapshot, waiting)
@@ -145,7 +146,7 @@ func TestOnDemand(t *testing.T) {
 	}
 	w.clock.SetTime(w.clock.Now().Add(time.Second / 2))
 	ask("b")
-	if again := w.reconcile().RequeueAfter; again != soonest {
+	if again := w.reconcile().RequeueAfter; again != engine.Soonest {
 		t.Errorf("again after %v", again)
 	}
 	w.lists("etcd-20300102T113000Z.snapshot.age")

@@ -59,15 +59,6 @@ func TestNext(t *testing.T) {
 	}
 }
 
-func TestPatience(t *testing.T) {
-	for failures, want := range []time.Duration{0, 1, 2, 4, 8, 16, 32, 60, 60} {
-		p := patience{failures: failures, last: start}
-		if failures > 0 && p.until() != start.Add(want*time.Minute) || failures == 0 && !p.until().IsZero() {
-			t.Errorf("after %d failures: %v", failures, p.until().Sub(start))
-		}
-	}
-}
-
 // The way back from a restore is taken beside the schedule, says what it is, and does not
 // put off the next one.
 func TestUndo(t *testing.T) {

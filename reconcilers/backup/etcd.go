@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,7 +15,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/backup/keyring"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -28,55 +35,60 @@ type Etcds interface {
 
 // etcdSubject is the Etcd of an EtcdBackup.
 type etcdSubject struct {
-	*backupCycle
-	object *v1alpha1.EtcdBackup
+	reconciler *Reconciler
+	object     *v1alpha1.EtcdBackup
+	transition *transition
 	// etcd is nil if there is none. Its snapshots are listed all the same, for restoreFrom.
 	etcd *v1alpha1.Etcd
 }
 
-func (c *etcdSubject) observe(ctx context.Context) (err error) {
-	if c.etcd, err = cycle.Get[v1alpha1.Etcd](ctx, c.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.object.Spec.EtcdRef.Name}); err != nil {
-		return err
+func (c *etcdSubject) open(ctx context.Context) (s store.Store, keys backup.Keys, err error) {
+	r, name := c.reconciler, client.ObjectKey{Namespace: c.object.Namespace, Name: c.object.Spec.EtcdRef.Name}
+	c.etcd, err = cycle.Get[v1alpha1.Etcd](ctx, r.Live, name)
+	if err != nil {
+		return nil, keys, err
 	}
-	if c.store, err = c.Etcds.Store(ctx, c.object); err != nil {
-		return c.failed(err)
+	if s, err = r.Etcds.Store(ctx, c.object); err != nil {
+		return nil, keys, err
 	}
-	c.keys.Key, err = stored.KeyOf(ctx, c.Live, c.object)
-	return c.failedOrNil(err)
+	keys, err = keyring.OfBackup(ctx, r.Live, c.object)
+	return s, keys, err
 }
 
-func (c *etcdSubject) available(context.Context) error {
+// CheckAvailable implements engine.Source.
+func (c *etcdSubject) CheckAvailable(context.Context) error {
 	isInTransition := c.observeTransition(c.etcd)
 	if c.etcd == nil {
-		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("Etcd %s does not exist. Create it, or delete this backup.", c.object.Spec.EtcdRef.Name), true})
+		return engine.Problem{Reason: v1alpha1.ReasonClusterNotFound, Text: fmt.Sprintf("Etcd %s does not exist. Create it, or delete this backup.", c.object.Spec.EtcdRef.Name), Stalls: true}
 	}
 	t := unavailable(c.etcd)
-	if t.reason == "" {
+	if t.Reason == "" {
 		return nil
 	}
-	isWaking := t.reason == v1alpha1.ReasonEtcdNotRunning && c.etcd.Status.ClusterID != "" && isInTransition
+	isWaking := t.Reason == v1alpha1.ReasonEtcdNotRunning && c.etcd.Status.ClusterID != "" && isInTransition
 	if isWaking {
-		return c.awaitTransition()
+		return engine.InTransition
 	}
-	c.trouble = &t // The Etcd's next change starts a cycle.
-	return cycle.ErrOver
+	t.IsWatched = true
+	return t
 }
 
 // unavailable returns why an Etcd gives no snapshot for now, or the zero value.
-func unavailable(e *v1alpha1.Etcd) trouble {
+func unavailable(e *v1alpha1.Etcd) engine.Problem {
 	ready := cmp.Or(meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady), &metav1.Condition{})
 	switch s := e.Status; {
 	case s.Recovery != nil && s.Recovery.Step != v1alpha1.RecoveryRejoining:
-		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "The Etcd is being restored. No snapshots are taken or deleted until it is running again."}
+		return engine.Problem{Reason: v1alpha1.ReasonRestoreInProgress, Text: "The Etcd is being restored. No snapshots are taken or deleted until it is running again."}
 	case s.ClusterID != "" && s.Replicas > 0 && len(s.Members) > 0:
-		return trouble{}
+		return engine.Problem{}
 	case s.Recovery != nil || ready.Reason == v1alpha1.ReasonHibernated || ready.Reason == v1alpha1.ReasonRestoreInProgress:
-		return trouble{reason: v1alpha1.ReasonHibernated, text: "The Etcd is not running. Snapshots resume when it starts."}
+		return engine.Problem{Reason: v1alpha1.ReasonHibernated, Text: "The Etcd is not running. Snapshots resume when it starts."}
 	}
-	return trouble{reason: v1alpha1.ReasonEtcdNotRunning, text: fmt.Sprintf("No snapshots are taken, because Etcd %s is not running. Check its Ready condition.", e.Name)}
+	return engine.Problem{Reason: v1alpha1.ReasonEtcdNotRunning, Text: fmt.Sprintf("No snapshots are taken, because Etcd %s is not running. Check its Ready condition.", e.Name)}
 }
 
-func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {
+// Request implements engine.Operator.
+func (c *etcdSubject) Request() *v1alpha1.SnapshotRequest {
 	if c.etcd == nil {
 		return nil
 	}
@@ -86,25 +98,26 @@ func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {
 	return nil
 }
 
-// safetyRequest leaves the request to the backup that the operation names. Two parts in another store would only delay it.
+// SafetyRequest leaves the request to the backup that the operation names. Two parts in another store would only delay it.
 // A paused Etcd keeps the request of an operation that has ended.
-func (c *etcdSubject) safetyRequest(ctx context.Context) (*v1alpha1.SnapshotRequest, error) {
-	if c.request() == nil || !c.request().InParts {
+func (c *etcdSubject) SafetyRequest(ctx context.Context) (*v1alpha1.SnapshotRequest, error) {
+	if c.Request() == nil || !c.Request().InParts {
 		return nil, nil
 	}
-	op, err := cycle.Get[v1alpha1.EtcdOperation](ctx, c.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.request().UndoOf})
+	op, err := cycle.Get[v1alpha1.EtcdOperation](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.Request().UndoOf})
 	if op == nil || op.Ended() || op.Spec.Restore == nil || op.Spec.Restore.BackupRef.Name != c.object.Name {
 		return nil, err
 	}
-	return c.request(), nil
+	return c.Request(), nil
 }
 
-func (c *etcdSubject) isRestoring(ctx context.Context) (bool, error) {
+// IsRestoring implements engine.Operator.
+func (c *etcdSubject) IsRestoring(ctx context.Context) (bool, error) {
 	if c.etcd.Status.Recovery != nil {
 		return true, nil
 	}
 	var all v1alpha1.EtcdOperationList
-	if err := c.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
+	if err := c.reconciler.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
 		return false, fmt.Errorf("list EtcdOperations: %w", err)
 	}
 	return slices.ContainsFunc(all.Items, func(op v1alpha1.EtcdOperation) bool {
@@ -112,13 +125,14 @@ func (c *etcdSubject) isRestoring(ctx context.Context) (bool, error) {
 	}), nil
 }
 
-func (c *etcdSubject) announce() {
-	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Taking a snapshot of Etcd %s.", c.etcd.Name))
+func (c *etcdSubject) announcement() (reason, text string) {
+	return v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Taking a snapshot of Etcd %s.", c.etcd.Name)
 }
 
-func (c *etcdSubject) sources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error) {
+// Members implements engine.Source.
+func (c *etcdSubject) Members(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error) {
 	c.identify(meta)
-	return c.Etcds.Members(ctx, c.etcd)
+	return c.reconciler.Etcds.Members(ctx, c.etcd)
 }
 
 func (c *etcdSubject) identify(meta *snapshot.Meta) {
@@ -126,21 +140,21 @@ func (c *etcdSubject) identify(meta *snapshot.Meta) {
 	meta.DataDisputed = c.etcd.Status.Repair.DataDisputed
 }
 
-// pinned are the snapshots that unfinished operations name, and those of an earlier Etcd of the
+// Pinned returns the snapshots that unfinished operations name, and those of an earlier Etcd of the
 // same name: one that was deleted by mistake and came back empty must not push them out. While the
 // members have different data, and until the loss of a version is acknowledged, all are pinned,
 // because any may be the last with the right data.
-func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
+func (c *etcdSubject) Pinned(ctx context.Context, catalog *backup.Catalog) (map[string]bool, error) {
 	var all v1alpha1.EtcdOperationList
-	if err := c.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
+	if err := c.reconciler.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
 		return nil, fmt.Errorf("list EtcdOperations: %w", err)
 	}
 	names, isDoubtful := map[string]bool{}, c.etcd.Status.Repair.DataDisputed || !c.etcd.Status.Repair.OverwrittenDispute.IsZero()
-	for _, e := range c.seen.Taken {
+	for _, e := range catalog.Taken {
 		names[e.Name] = e.EtcdUID != string(c.etcd.UID) || isDoubtful
 	}
 	from := cmp.Or(cmp.Or(c.etcd.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom, &v1alpha1.RestoreFrom{})
-	for _, e := range c.seen.NotTaken {
+	for _, e := range catalog.NotTaken {
 		names[e.Name] = e.Name == string(from.Snapshot) || isDoubtful
 	}
 	for _, op := range all.Items {
@@ -185,4 +199,63 @@ func (r *Reconciler) backupsOf(ctx context.Context, etcd client.Object) (out []r
 		}
 	}
 	return out
+}
+
+// recordedAs is an Etcd's watched.identity. A member that was found corrupt may be the one that is being watched.
+func recordedAs(e *v1alpha1.Etcd) string {
+	return fmt.Sprint(e.UID, maxResponseOf(e), e.Status.Repair.CorruptMembers)
+}
+
+func maxResponseOf(e *v1alpha1.Etcd) int {
+	return etcd.MaxRequestOf(e) + recorder.ResponseOverhead
+}
+
+// Cluster implements engine.Source.
+func (c *etcdSubject) Cluster() (engine.Cluster, bool) {
+	if c.etcd == nil {
+		return engine.Cluster{}, false
+	}
+	e, r, name, uid := c.etcd, c.reconciler, client.ObjectKeyFromObject(c.etcd), c.etcd.UID
+	w := engine.Cluster{
+		Source:   changes.Source{EtcdUID: string(e.UID), EtcdClusterID: string(e.Status.ClusterID)},
+		Identity: recordedAs(e), MaxResponse: maxResponseOf(e), Quota: engine.DefaultQuota, IsDisputed: e.Status.Repair.DataDisputed,
+		Mismatch: e.Status.Repair.LastMismatch.Time, IsOverwritten: !e.Status.Repair.OverwrittenDispute.IsZero(),
+	}
+	if quota := e.Status.Space.Quota; quota != nil {
+		w.Quota = quota.Value()
+	}
+	w.Members = func(ctx context.Context) (all []recorder.Source, _ error) {
+		e := &v1alpha1.Etcd{}
+		if err := r.Client.Get(ctx, name, e); err != nil {
+			return nil, fmt.Errorf("get Etcd %s: %w", name, err)
+		}
+		if e.UID != uid || unavailable(e).Reason != "" || e.Status.Repair.DataDisputed {
+			return nil, errors.New("the Etcd is not running normally")
+		}
+		members, err := r.Etcds.Members(ctx, e)
+		for _, m := range members {
+			all = append(all, r.member(m.Name, m.Options))
+		}
+		return all, err
+	}
+	return w, true
+}
+
+// IsTargeted implements engine.Source.
+func (c *etcdSubject) IsTargeted(ctx context.Context) (bool, error) {
+	var operations v1alpha1.EtcdOperationList
+	var etcds v1alpha1.EtcdList
+	if err := cmp.Or(c.reconciler.Live.List(ctx, &operations, client.InNamespace(c.object.Namespace)), c.reconciler.Client.List(ctx, &etcds, client.InNamespace(c.object.Namespace))); err != nil {
+		return false, fmt.Errorf("list the restores: %w", err)
+	}
+	ours := c.object.Spec.ObjectStore
+	return slices.ContainsFunc(operations.Items, func(op v1alpha1.EtcdOperation) bool {
+		all, keys := op.Spec.Restore, op.Spec.RestoreKeys
+		return !op.Ended() && c.reconciler.Clock.Since(op.CreationTimestamp.Time) < targetAge &&
+			(all != nil && all.Target != nil && all.BackupRef.Name == c.object.Name || keys != nil && keys.Target != nil && keys.BackupRef.Name == c.object.Name)
+	}) || slices.ContainsFunc(etcds.Items, func(e v1alpha1.Etcd) bool {
+		from := cmp.Or(e.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom
+		return from != nil && from.Target != nil && e.Status.ClusterID == "" && c.reconciler.Clock.Since(e.CreationTimestamp.Time) < targetAge &&
+			from.ObjectStore.Bucket == ours.Bucket && from.ObjectStore.Prefix == ours.Prefix
+	}), nil
 }

@@ -29,7 +29,7 @@ func TestWhyAnEtcdGivesNoSnapshot(t *testing.T) {
 		"without a status":      {v1alpha1.EtcdStatus{}, v1alpha1.ReasonEtcdNotRunning},
 		"a foreign StatefulSet": {v1alpha1.EtcdStatus{ClusterID: "c1", Members: members, Conditions: notReady(v1alpha1.ReasonBlocked)}, v1alpha1.ReasonEtcdNotRunning},
 	} {
-		if got := unavailable(&v1alpha1.Etcd{Status: c.status}).reason; got != c.want {
+		if got := unavailable(&v1alpha1.Etcd{Status: c.status}).Reason; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
@@ -43,15 +43,15 @@ func TestSnapshotsDuringADispute(t *testing.T) {
 	for _, disputed := range []bool{true, false} {
 		w, b := newWorld(t), &v1alpha1.EtcdBackup{}
 		w.r.Etcds = noMembers{}
-		c := w.r.newCycle(b).subject.(*etcdSubject)
+		c := w.r.newHost(b, &backupState{}).subject.(*etcdSubject)
 		c.etcd = &v1alpha1.Etcd{Status: v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{DataDisputed: disputed}}}
 		taken := snapshot.Meta{Name: "new"}
-		if _, err := c.sources(t.Context(), &taken); err != nil {
+		if _, err := c.Members(t.Context(), &taken); err != nil {
 			t.Fatal(err)
 		}
-		c.seen = &backup.Catalog{Taken: []backup.Entry{{Meta: taken}, {Meta: snapshot.Meta{Name: "old"}}}}
-		pinned, err := c.pinned(t.Context())
-		if listed := c.seen.StatusSnapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed || listed[1].DataDisputed {
+		catalog := &backup.Catalog{Taken: []backup.Entry{{Meta: taken}, {Meta: snapshot.Meta{Name: "old"}}}}
+		pinned, err := c.Pinned(t.Context(), catalog)
+		if listed := catalog.StatusSnapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed || listed[1].DataDisputed {
 			t.Errorf("disputed: %t: pinned %v, listed %+v: %v", disputed, pinned, listed, err)
 		}
 	}
@@ -75,9 +75,9 @@ func TestRestorePinsItsSnapshotUntilItIsCompleted(t *testing.T) {
 		another := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Name: "another"}}
 		another.Spec.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "daily"}, Snapshot: "another"}
 		w.r.Live = fake.NewClientBuilder().WithScheme(w.r.Client.Scheme()).WithObjects(op, another).Build()
-		c := w.r.newCycle(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}).subject.(*etcdSubject)
-		c.etcd, c.seen = &v1alpha1.Etcd{}, &backup.Catalog{}
-		if pinned, err := c.pinned(t.Context()); err != nil || !maps.Equal(pinned, want) {
+		c := w.r.newHost(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}, &backupState{}).subject.(*etcdSubject)
+		c.etcd = &v1alpha1.Etcd{}
+		if pinned, err := c.Pinned(t.Context(), &backup.Catalog{}); err != nil || !maps.Equal(pinned, want) {
 			t.Errorf("phase %q: pinned %v (%v), want %v", phase, pinned, err, want)
 		}
 	}

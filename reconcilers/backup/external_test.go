@@ -3,18 +3,17 @@ package backup
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
@@ -24,12 +23,13 @@ import (
 // externalShelf is a shelf for an ExternalEtcdBackup, whose cluster is at revision 50 of the history "current".
 type externalShelf struct {
 	*shelf
-	cluster *outsideCluster
+	cluster *etcd.Progress
 }
 
 func newExternalShelf(t *testing.T) externalShelf {
-	s := externalShelf{newShelf(t), newOutsideCluster(1)}
-	s.cluster.index, s.cluster.revision = 53, 50
+	s := externalShelf{newShelf(t), &etcd.Progress{Version: "3.6.16", Term: 2, MinOffset: 3, MaxOffset: 3}}
+	s.cluster.ProbeResult = etcd.ProbeResult{ClusterID: 1, MemberID: 1, Leader: 1, Revision: 50}
+	s.cluster.Members = []etcd.Listed{{ID: 1, ClientURLs: []string{"http://a:2379"}}}
 	identity := &corev1.Secret{}
 	must(t, s.api.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "identity"}, identity))
 	b := &v1alpha1.ExternalEtcdBackup{
@@ -39,7 +39,7 @@ func newExternalShelf(t *testing.T) externalShelf {
 	s.api = fakeapi.NewBuilder(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b, identity).Build()
 	s.restart()
 	s.r.ExternalStores = func(context.Context, *v1alpha1.ExternalEtcdBackup) (store.Store, error) { return s.disk, nil }
-	s.r.readProgress = hosts{"a": s.cluster}.read
+	s.r.readProgress = func(context.Context, etcd.Options) (etcd.Progress, error) { return *s.cluster, nil }
 	return s
 }
 
@@ -85,46 +85,9 @@ func TestNearlyEmptySnapshotsDisplaceNoOthers(t *testing.T) {
 
 func TestNothingIsPrunedUnderTheCorruptAlarm(t *testing.T) {
 	s := newExternalShelf(t)
-	s.cluster.isCorrupt = true
+	s.cluster.IsCorrupt = true
 	status := s.expectListed(s.keepOf("current", time.Hour, 1), s.keepOf("current", 2*time.Hour, 1))
 	if ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); ready.Reason != v1alpha1.ReasonClusterUnavailable {
 		t.Errorf("Ready is %+v", ready)
-	}
-}
-
-func TestExternalCredentials(t *testing.T) {
-	certificate, key, err := cert.GenerateSelfSignedCertKey("etcd.example.com", nil, nil)
-	must(t, err)
-	parse := func(endpoint string, data map[string]string) (credentials, error) {
-		secret := &corev1.Secret{Data: map[string][]byte{}}
-		for name, value := range data { // Windows saves the files like this.
-			secret.Data[name] = []byte("\ufeff" + strings.ReplaceAll(value+"\n", "\n", "\r\n"))
-		}
-		return parseCredentials(secret, []string{endpoint})
-	}
-	complete := map[string]string{"ca.crt": string(certificate), "tls.crt": string(certificate), "tls.key": string(key), "password": "open sesame "}
-	c, err := parse("https://a:2379", complete)
-	must(t, err)
-	if len(c.tls.Certificates) != 1 || c.login.Password != "open sesame " {
-		t.Errorf("got %+v", c)
-	}
-	for left, warns := range map[time.Duration]bool{31 * day: false, 29 * day: true, -day: true} {
-		if text := c.expiryText("etcd", c.expiring.NotAfter.Add(-left)); (text != "") != warns {
-			t.Errorf("%s before the expiry, the warning is %q", left, text)
-		}
-	}
-
-	if _, err := parse("http://a:2379", complete); err == nil {
-		t.Error("a password that was meant for TLS is sent without it")
-	}
-	for want, data := range map[string]map[string]string{
-		"none of the keys":        {"healthcheck-client.crt": string(certificate)},
-		"not a matching pair":     {"tls.crt": string(certificate)},
-		"ca.crt is not a PEM":     {"ca.crt": "/etc/kubernetes/pki/etcd/ca.crt"},
-		"key password is invalid": {"username": "backup"},
-	} {
-		if _, err := parse("https://a:2379", data); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
 	}
 }

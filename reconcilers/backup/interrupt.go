@@ -2,55 +2,24 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"maps"
-	"sync"
-	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/base/pause"
 )
 
-// workCheck is how often long work checks whether it has to give way.
-const workCheck = 250 * time.Millisecond
-
-var errNewWork = errors.New("the backup has more urgent work")
-
-// untilNewWork cancels do as soon as another reconcile is needed, and then fails with errNewWork.
-// An Etcd that waits for a snapshot may have stopped its writes.
-func (c *backupCycle) untilNewWork(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var looking sync.WaitGroup
-	hasNewWork, needsBase := c.watchForWork(), c.recording.watchForBase(c.Clock.Now)
-	looking.Go(func() {
-		for pause.For(ctx, workCheck) == nil {
-			if needsBase() || hasNewWork(ctx) {
-				cancel(errNewWork)
-			}
-		}
-	})
-	err := do(ctx)
-	cancel(nil)
-	looking.Wait()
-	if err != nil && errors.Is(context.Cause(ctx), errNewWork) {
-		return errNewWork
-	}
-	return err
-}
-
-// watchForWork returns a function that reports whether the backup or its Etcd has changed in a way that starts a reconcile.
-func (c *backupCycle) watchForWork() func(context.Context) bool {
-	backupChanged := c.watch(c.backup, func() client.Object { return emptyLike(c.backup) }, func(e event.UpdateEvent) bool {
+// WatchForWork returns a function that reports whether the backup or its Etcd has changed in a way that starts a reconcile.
+func (h *host) WatchForWork() func(context.Context) bool {
+	backupChanged := h.reconciler.watch(h.backup, func() client.Object { return emptyLike(h.backup) }, func(e event.UpdateEvent) bool {
 		return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() || !maps.Equal(e.ObjectOld.GetAnnotations(), e.ObjectNew.GetAnnotations())
 	})
-	of, ok := c.subject.(*etcdSubject)
+	of, ok := h.subject.(*etcdSubject)
 	if !ok {
 		return backupChanged
 	}
-	etcdChanged := c.watch(of.etcd, func() client.Object { return &v1alpha1.Etcd{} }, concernsBackups)
+	etcdChanged := h.reconciler.watch(of.etcd, func() client.Object { return &v1alpha1.Etcd{} }, concernsBackups)
 	return func(ctx context.Context) bool { return backupChanged(ctx) || etcdChanged(ctx) }
 }
 
@@ -65,19 +34,5 @@ func (r *Reconciler) watch(o client.Object, empty func() client.Object, matters 
 		}
 		checked = cached.GetResourceVersion()
 		return r.Live.Get(ctx, key, live) != nil || matters(event.UpdateEvent{ObjectOld: was, ObjectNew: live})
-	}
-}
-
-// watchForBase returns a function that reports whether the recording has come to need a snapshot. r may be nil.
-func (r *recording) watchForBase(now func() time.Time) func() bool {
-	if r == nil {
-		return func() bool { return false }
-	}
-	before := r.state()
-	return func() bool {
-		state := r.state()
-		need := state.needsSnapshot()
-		isDue := need.isUrgent() && !state.isBaseWithheld && !state.baseAt.After(now())
-		return isDue || state.Gaps != before.Gaps || need != before.needsSnapshot()
 	}
 }

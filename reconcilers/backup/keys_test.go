@@ -27,9 +27,9 @@ func TestKeyRestoresPinTheirSnapshots(t *testing.T) {
 		api.WithObjects(op)
 	}
 	w.r.Live = api.Build()
-	c := w.r.newCycle(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}).subject.(*etcdSubject)
-	c.etcd, c.seen = &v1alpha1.Etcd{}, &backup.Catalog{}
-	if pinned, err := c.pinned(t.Context()); err != nil || !maps.Equal(pinned, map[string]bool{"named": true, "base": true}) {
+	c := w.r.newHost(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}, &backupState{}).subject.(*etcdSubject)
+	c.etcd = &v1alpha1.Etcd{}
+	if pinned, err := c.Pinned(t.Context(), &backup.Catalog{}); err != nil || !maps.Equal(pinned, map[string]bool{"named": true, "base": true}) {
 		t.Errorf("pinned %v: %v", pinned, err)
 	}
 }

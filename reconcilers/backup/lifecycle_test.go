@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -81,7 +82,7 @@ func TestOnlyAnEarlyExpiryOfChangesRaisesAnAlarm(t *testing.T) {
 		b.Spec.LifecycleExpirationDays = 1
 		must(t, w.api.Update(t.Context(), b))
 		w.hours(1)
-		w.r.recordings.end(talosKind, nightly) // A day of recording is slow to simulate.
+		w.r.backups.end(talosKind, nightly) // A day of recording is slow to simulate.
 		w.write(day - 2*time.Hour)
 		w.reconcile()
 		w.hours(2)
@@ -168,8 +169,8 @@ func TestMissingLifecycleRuleIsReported(t *testing.T) {
 
 func TestUnreadableRecordIsReportedUnderALifecycleRule(t *testing.T) {
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.LifecycleExpirationDays = 30 })
-	c := &summary{backupCycle: w.r.newCycle(w.backup())}
-	c.seen = &backup.Catalog{RecordsErr: snapshot.ErrNewerMeta}
+	h, out := w.r.newHost(w.backup(), &backupState{}), &engine.Outcome{Catalog: &backup.Catalog{RecordsErr: snapshot.ErrNewerMeta}}
+	c := &summary{frame: h.frame, backup: h.backup, out: out, clock: w.clock}
 	c.reportRetention()
 	if failed := c.Condition(v1alpha1.ConditionRetentionFailed); failed == nil || !strings.Contains(failed.Message, "cannot be merged") {
 		t.Errorf("RetentionFailed is %+v", failed)

@@ -46,7 +46,7 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 		w.end()
 		w.lists("106** 103** 100")
 		delete(w.broken, "rebuild")
-		w.write(firstPause)
+		w.write(time.Minute)
 		if w.run(); failure() != nil {
 			t.Errorf("%+v", failure())
 		}
@@ -79,14 +79,18 @@ func TestTalosPartsAreMergedWithoutAStatus(t *testing.T) {
 			w.unstore(name)
 		}
 		_, err := w.r.Undo(ctx, w.backup(), "restore")
-		c := w.r.newCycle(w.backup())
-		must(w.t, errors.Join(err, c.subject.observe(ctx), c.readCatalog(ctx)))
-		base := c.seen.Taken[0].Meta
+		c := w.r.newHost(w.backup(), &backupState{})
+		must(w.t, errors.Join(err, c.Open(ctx)))
+		repository := c.Repository()
+		repository.Scratch = w.r.Scratch
+		catalog, err := repository.List(ctx)
+		must(w.t, err)
+		base := catalog.Taken[0].Meta
 
 		// This is what the restore's job does.
 		w.mark()
 		w.write(2 * time.Second)
-		running, err := recorder.Start(recorder.Config{Archive: c.archive(), Base: &base, Interval: time.Minute, Sources: func(context.Context) ([]recorder.Source, error) {
+		running, err := recorder.Start(recorder.Config{Archive: repository.Archive, Base: &base, Interval: time.Minute, Sources: func(context.Context) ([]recorder.Source, error) {
 			return []recorder.Source{w.r.member("cp-1", etcd.Options{})}, nil
 		}})
 		must(w.t, err)

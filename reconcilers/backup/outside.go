@@ -8,6 +8,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -87,4 +89,11 @@ func (c *closing) Close() error {
 	err := c.ReadCloser.Close()
 	_ = c.node.Close()
 	return err
+}
+
+func (r *Reconciler) member(name string, o etcd.Options) recorder.Source {
+	if r.memberAt != nil {
+		return r.memberAt(name, o)
+	}
+	return recorder.MemberAt(name, o)
 }

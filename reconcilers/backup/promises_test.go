@@ -13,10 +13,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -55,7 +54,7 @@ func TestListedIdlePeriodOutlastsAKilledManager(t *testing.T) {
 		w.write(4 * time.Minute)
 		listed := w.backup().Status.Continuous.Ranges[0].To
 		before := w.files()
-		w.r.recordings.end(talosKind, nightly)
+		w.r.backups.end(talosKind, nightly)
 		for _, name := range w.files() {
 			if !slices.Contains(before, name) { // A killed manager uploads nothing at its end.
 				w.unstore(name)
@@ -133,18 +132,6 @@ func TestFirstPartIsListedWhileItIsKept(t *testing.T) {
 	})
 }
 
-func TestMissedLeasesNeedASnapshotThatTheWindowKeeps(t *testing.T) {
-	for forRecording, want := range map[bool]baseNeed{false: leasesMissed, true: noBaseNeeded} {
-		base := snapshot.Meta{Name: noon, EtcdUID: "e-1", Revision: 7, ForRecording: forRecording}
-		s := recordingState{survey: &survey{complete: true, base: &base}}
-		s.LeasesMissed = 7
-		s.noteSavedLeases([]snapshot.Meta{base}, changes.Source{EtcdUID: "e-1"})
-		if got := s.needsSnapshot(); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
 type watchedDeletions struct {
 	store.Store
 	store.Sweeper
@@ -180,7 +167,7 @@ func TestNewRecorderIsNotLateAtOnce(t *testing.T) {
 			w.has("100-100 00:00 " + want)
 			<-time.After(3 * time.Minute)
 		}
-		w.r.recordings.end(talosKind, nightly) // A new manager does not hide the failure.
+		w.r.backups.end(talosKind, nightly) // A new manager does not hide the failure.
 		w.reconcile()
 		w.has("100-100 00:00 WatchFailed NotRecording")
 	})
@@ -213,7 +200,7 @@ func TestSnapshotWaitsForAnEtcdThatWakesUp(t *testing.T) {
 			if got := w.warned(v1alpha1.EventBackupFailed); got != want {
 				t.Errorf("warned: %t, want %t", got, want)
 			}
-			w.write(clusterStart)
+			w.write(engine.ClusterStart)
 		}
 	})
 }

@@ -64,7 +64,7 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := full(t)
 			w.broken["remove"] = c.err
-			if again := w.reconcile().RequeueAfter; again != firstPause {
+			if again := w.reconcile().RequeueAfter; again != time.Minute {
 				t.Errorf("again after %v", again)
 			}
 			if got := w.backup().Status.ObservedBackupRequest; got != "now" {

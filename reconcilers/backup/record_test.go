@@ -16,10 +16,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 )
 
@@ -88,9 +87,9 @@ func TestChangesOutlastTheirRecordingAsLongAsTheirSnapshot(t *testing.T) {
 
 func TestStatusSaysWhenAGapEnds(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
-		w.recordingOf().current().Break(etcd.ErrCompacted)
+		w.recorder().Break(etcd.ErrCompacted)
 		w.write(5 * time.Second)
-		w.recordingOf().current().Break(etcd.ErrCompacted)
+		w.recorder().Break(etcd.ErrCompacted)
 		w.write(5 * time.Second)
 		w.reconcile()
 		is := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionRecording)
@@ -111,7 +110,7 @@ func TestChangesOutlastTheirCluster(t *testing.T) {
 		w.stream = func(string, io.Reader) io.Reader { return iotest.ErrReader(errors.New("no data")) }
 		for i := range 100 {
 			if i == 50 { // A new manager.
-				w.r.recordings.end(talosKind, nightly)
+				w.r.backups.end(talosKind, nightly)
 			}
 			<-time.After(30 * time.Minute)
 			w.reconcile()
@@ -129,7 +128,7 @@ func TestRecordingAfterItsStatusWasSetBack(t *testing.T) {
 		for range 3 {
 			w.write(10 * time.Minute)
 		}
-		w.r.recordings.end(talosKind, nightly)
+		w.r.backups.end(talosKind, nightly)
 		b := w.backup()
 		b.Status = was
 		must(t, w.api.Status().Update(t.Context(), b))
@@ -203,7 +202,7 @@ func TestRecordingIsFlushedAtItsEnd(t *testing.T) {
 		"end of the term": func(w *watchedWorld) {
 			ctx, cancel := context.WithCancel(w.t.Context())
 			cancel()
-			must(w.t, w.r.recordings.Start(ctx))
+			must(w.t, w.r.backups.Start(ctx))
 			w.reconcile()
 		},
 	} {
@@ -214,54 +213,6 @@ func TestRecordingIsFlushedAtItsEnd(t *testing.T) {
 				t.Errorf("%s: %v, and %d watches", name, w.files(), w.watches.Load())
 			}
 		})
-	}
-}
-
-func TestNeedsSnapshot(t *testing.T) {
-	for want, change := range map[string]func(*recordingState){
-		"": func(*recordingState) {},
-		"the recorded changes follow no snapshot":              func(s *recordingState) { s.survey.base = nil },
-		"the recorded changes failed their verification":       func(s *recordingState) { s.suspect = noon },
-		"the last snapshot is older than a gap":                func(s *recordingState) { s.GapFound = start },
-		"the last snapshot may be of a member with wrong data": func(s *recordingState) { s.survey.base.Time, s.mismatch = start, start },
-		"/the snapshot follows the mismatch":                   func(s *recordingState) { s.survey.base.Time, s.mismatch = start.Add(time.Second), start },
-		"the encryption key has changed":                       func(s *recordingState) { s.key = "new" },
-		"users or roles have changed":                          func(s *recordingState) { s.Access.Revision++ },
-		"authentication was enabled or disabled":               func(s *recordingState) { s.Access.Enabled = true },
-		"the lifetimes of some leases were not recorded":       func(s *recordingState) { s.LeasesMissed = 7 },
-		"many segments follow the last snapshot":               func(s *recordingState) { s.survey.replaySegments = 20_001 },
-		"the changes are large for the quota":                  func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },
-		"/not all changes were uploaded":                       func(s *recordingState) { s.survey.base, s.survey.complete = nil, false },
-		"/the new chain is not listed yet":                     func(s *recordingState) { s.survey.base, s.Gaps = nil, 1 },
-		"/the database is nearly full by itself":               func(s *recordingState) { s.survey.base.PlainSize, s.Bytes = 900, 10 },
-	} {
-		s := recordingState{quota: 1000, key: "old", survey: &survey{complete: true, base: &snapshot.Meta{Name: noon, KeyFingerprint: "old", PlainSize: 500}}}
-		change(&s)
-		if why, _, _ := strings.Cut(want, "/"); s.needsSnapshot().String() != why {
-			t.Errorf("%s: got %q", want, s.needsSnapshot())
-		}
-	}
-}
-
-func TestSnapshotsForARecordingAreLimited(t *testing.T) {
-	var c backup.Catalog
-	take := func(at time.Time, forRecording bool) {
-		c.Add(backup.Entry{Meta: snapshot.Meta{Name: snapshot.SnapshotName(at), Time: at, ForRecording: forRecording, Verified: &snapshot.Verified{}}})
-	}
-	take(start.Add(-time.Hour), false)
-	now := start
-	for take(now, true); len(c.Taken) < 250; take(now, true) {
-		now = nextBase(baseMissing, c.Past(now), now)
-	}
-	if second, last := c.Taken[247].Time.Sub(start), now.Sub(c.Taken[1].Time); second != firstBasePause || last != lastBasePause {
-		t.Errorf("the pauses grow from %v to %v", second, last)
-	}
-	if slices.ContainsFunc(c.PlanPrune(backup.Policy{Retention: 1}, backup.Holds{}, now).Snapshots, func(e backup.Entry) bool { return !e.ForRecording }) {
-		t.Error("the scheduled snapshot is pushed out")
-	}
-	spec := backup.Policy{Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: 1000 * time.Hour}}}
-	if got := c.Cutoff(spec, now); !got.Equal(c.Taken[199].Time) {
-		t.Errorf("the window begins at %v", got)
 	}
 }
 
@@ -279,14 +230,16 @@ func TestOutageOfEtcdDoesNotMultiplyTheListings(t *testing.T) {
 		}
 		w.noQuorum.Store(true)
 		w.write(time.Second)
-		if again := w.reconcile().RequeueAfter; again <= unwell || again > time.Minute {
+		if again := w.reconcile().RequeueAfter; again <= engine.ProblemRetry || again > time.Minute {
 			t.Errorf("%d segments are listed again after %s", len(w.named("changes-")), again)
 		}
-		during := outlineOf(w.recordingOf().state(), time.Now())
+		synctest.Wait()
+		queue := &countingQueue{}
+		must(t, w.r.backups.source(talosKind).Start(t.Context(), queue))
 		w.noQuorum.Store(false)
 		w.write(2 * time.Minute)
-		if after := outlineOf(w.recordingOf().state(), time.Now()); !after.hasResumed || !needsReconcile(during, after) {
-			t.Errorf("nothing follows the outage: %+v, then %+v", during, after)
+		if queue.requests.Load() == 0 {
+			t.Error("no reconcile follows the outage")
 		}
 	})
 }

@@ -26,7 +26,7 @@ func failVerification(t *testing.T, deletion error) {
 		w.replayed, w.broken["delete"] = "different", deletion
 		w.hours(1)
 		w.has("102-102 100-100 01:00 00:00 Recording SnapshotProved")
-		if w.backup().Status.Continuous.Verified != nil || len(w.named(suspectPrefix)) != 1 || !w.warned(v1alpha1.EventChangesDamaged) {
+		if w.backup().Status.Continuous.Verified != nil || len(w.named("suspect-")) != 1 || !w.warned(v1alpha1.EventChangesDamaged) {
 			t.Errorf("%+v, %v", w.backup().Status, w.files())
 		}
 		w.write(time.Minute)
@@ -69,7 +69,7 @@ func TestVerificationGivesWayToARequest(t *testing.T) {
 		if s := w.backup().Status; s.Continuous.Verified != nil || w.warned("") || strings.Contains(fmt.Sprint(s.Conditions), "failed") {
 			t.Errorf("an interrupted verification has a result: %+v", s)
 		}
-		w.write(verifyPause)
+		w.write(10 * time.Minute)
 		if w.reconcile(); w.backup().Status.Continuous.Verified == nil {
 			t.Error("the verification was not repeated")
 		}
@@ -81,9 +81,9 @@ func TestVerificationGivesWayToASafetySnapshot(t *testing.T) {
 	b := &v1alpha1.EtcdBackup{ObjectMeta: e.ObjectMeta}
 	must(t, errors.Join(w.api.Create(t.Context(), e), w.api.Create(t.Context(), b)))
 	w.r.Client = trimmingCache{w.r.Client}
-	c := w.r.newCycle(b)
+	c := w.r.newHost(b, &backupState{})
 	c.subject.(*etcdSubject).etcd = e.DeepCopy()
-	hasNewWork := c.watchForWork()
+	hasNewWork := c.WatchForWork()
 	if hasNewWork(t.Context()) {
 		t.Error("it gives way although nothing has changed")
 	}

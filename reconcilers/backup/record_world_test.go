@@ -14,7 +14,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/pause"
@@ -55,7 +57,7 @@ func whileRecording(t *testing.T, test func(*watchedWorld)) {
 		w.r.memberAt = func(name string, _ etcd.Options) recorder.Source {
 			return recorder.Source{Name: name, Connect: func(context.Context) (recorder.Member, error) { return w, nil }}
 		}
-		defer w.r.recordings.end(talosKind, nightly)
+		defer w.r.backups.end(talosKind, nightly)
 		w.reconcile()
 		synctest.Wait() // The test's first change must not race with the start of the watch.
 		test(w)
@@ -155,4 +157,14 @@ func (w *watchedWorld) warned(reason string) bool {
 	return slices.ContainsFunc(w.took(), func(e string) bool { return strings.HasPrefix(e, "Warning "+reason) })
 }
 
-func (w *watchedWorld) recordingOf() *recording { return w.r.recordings.get(talosKind, nightly, "b-1") }
+func (w *watchedWorld) recorder() *recorder.Recorder {
+	return w.r.backups.find(talosKind, nightly).engine.Recorder()
+}
+
+// countingQueue counts the requests for a reconcile.
+type countingQueue struct {
+	workqueue.TypedRateLimitingInterface[reconcile.Request]
+	requests atomic.Int64
+}
+
+func (q *countingQueue) AddAfter(reconcile.Request, time.Duration) { q.requests.Add(1) }

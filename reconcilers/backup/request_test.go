@@ -84,6 +84,7 @@ func TestRequestIsTriedAtOnceAfterAFailure(t *testing.T) {
 }
 
 func TestFloodOfFailingRequestsIsLimited(t *testing.T) {
+	const requestBurst = 3
 	w := newWorld(t)
 	w.broken["put"] = store.ErrDenied
 	for n := range 120 {

@@ -20,7 +20,7 @@ func TestRestoredStatusReportsNoVanishedSnapshot(t *testing.T) {
 		if len(was) != 1 || slices.Contains(w.files(), was[0].Name) {
 			t.Fatalf("%+v was not deleted from %v", was, w.files())
 		}
-		w.r.recordings.end(talosKind, nightly)
+		w.r.backups.end(talosKind, nightly)
 		b = w.backup()
 		b.Status.Snapshots = was
 		must(t, w.api.Status().Update(t.Context(), b))
@@ -35,7 +35,7 @@ func TestRestoreWithTheSameClusterIDIsNoGap(t *testing.T) {
 		for range 3 {
 			w.write(10 * time.Minute)
 		}
-		w.r.recordings.end(talosKind, nightly)
+		w.r.backups.end(talosKind, nightly)
 		// The next recorder continues a chain only if the status has its cluster ID.
 		cluster := w.cluster()
 		cluster.Status.ClusterID = "e7"
@@ -44,7 +44,7 @@ func TestRestoreWithTheSameClusterIDIsNoGap(t *testing.T) {
 		w.write(5 * time.Minute)
 		w.reconcile()
 		w.has("1000000101-1000000101 100-103 00:35 00:00 Recording SnapshotProved")
-		if s := w.recordingOf().current().State(); s.Gaps != 0 || w.warned(v1alpha1.EventRecordingGap) {
+		if s := w.recorder().State(); s.Gaps != 0 || w.warned(v1alpha1.EventRecordingGap) {
 			t.Errorf("a gap was reported: %+v", s)
 		}
 	})
@@ -70,7 +70,7 @@ func TestNextManagerReportsAGapThatIsStillOpen(t *testing.T) {
 				w.write(5 * time.Minute)
 				w.reconcile()
 
-				running := w.recordingOf().current()
+				running := w.recorder()
 				must(t, running.Drain(t.Context()))
 				w.head.Add(c.skipped)
 				running.Break(nil) // Without a cause, this manager reports nothing.
@@ -79,7 +79,7 @@ func TestNextManagerReportsAGapThatIsStillOpen(t *testing.T) {
 				if c.hasSnapshot {
 					w.reconcile()
 				}
-				w.r.recordings.end(talosKind, nightly)
+				w.r.backups.end(talosKind, nightly)
 				if w.warned(v1alpha1.EventRecordingGap) {
 					t.Fatal("the first manager has reported the gap")
 				}

@@ -3,38 +3,34 @@ package backup
 import (
 	"cmp"
 	"fmt"
-	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 // reportRetention sets the conditions RetentionFailed and SnapshotsExpiring.
 func (c *summary) reportRetention() {
-	spec, remembered := backup.PolicyOf(c.backup), c.memory.get()
+	spec := backup.PolicyOf(c.backup)
 	rule := spec.Lifecycle()
-	failure := cmp.Or(remembered.pruning.trouble, remembered.partDeletions.trouble)
+	failure := c.out.DeletionFailure
 	if rule.IsSet() {
-		seen := cmp.Or(c.seen, &backup.Catalog{})
+		seen := cmp.Or(c.out.Catalog, &backup.Catalog{})
 		conflict := rule.Conflict(spec, c.backup.GetCreationTimestamp().Time, len(seen.Taken)+len(seen.NotTaken))
-		failure = trouble{reason: v1alpha1.ReasonLifecycleRule, text: cmp.Or(conflict, rule.Overdue(seen.Taken, c.Clock.Now()))}
+		failure = engine.Problem{Reason: v1alpha1.ReasonLifecycleRule, Text: cmp.Or(conflict, rule.Overdue(seen.Taken, c.clock.Now()))}
 		if seen.RecordsErr != nil { // Without a rule, the pruning fails with it.
-			failure = trouble{reason: v1alpha1.ReasonStoreUnusable, text: "Safety snapshots cannot be merged: " + conditions.Sentence(seen.RecordsErr)}
+			failure = engine.Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Safety snapshots cannot be merged: " + conditions.Sentence(seen.RecordsErr)}
 		}
 	}
-	c.setWarning(v1alpha1.ConditionRetentionFailed, failure.reason, failure.text)
+	setWarning(c, v1alpha1.ConditionRetentionFailed, failure.Reason, failure.Text)
 
-	var nextSnapshot time.Time
-	if c.trouble == nil && remembered.snapshots.failures == 0 {
-		nextSnapshot = c.dueAt
-	}
-	expiring := rule.Expiring(c.backup.BackupStatus(), nextSnapshot, c.Clock.Now())
+	expiring := rule.Expiring(c.backup.BackupStatus(), c.out.ExpectedSnapshot(), c.clock.Now())
 	text := expiringText(rule, expiring)
 	if text == "" && rule.IsSet() && len(c.backup.BackupStatus().Snapshots) == 0 && c.Condition(v1alpha1.ConditionSnapshotsExpiring) != nil {
 		text = "No snapshot is left in the store. The condition Ready says when the next one is taken."
 	}
-	c.setWarning(v1alpha1.ConditionSnapshotsExpiring, v1alpha1.ReasonLifecycleRule, text)
+	setWarning(c, v1alpha1.ConditionSnapshotsExpiring, v1alpha1.ReasonLifecycleRule, text)
 }
 
 func expiringText(l backup.Lifecycle, expiring []v1alpha1.Snapshot) string {

@@ -1,14 +1,11 @@
 package backup
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,10 +15,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
-	"github.com/quorate/quorate/internal/store"
 )
 
 func TestSecondPartNeedsNoSnapshotListingOrPause(t *testing.T) {
@@ -144,7 +139,7 @@ func TestPartsFail(t *testing.T) {
 		},
 		"the recording has a gap": func(w *safetyWorld) {
 			w.begin(nightly.Name)
-			w.r.recordings.secondPart(nightly).Recorder.Break(etcd.ErrCompacted)
+			w.r.backups.find(etcdKind, nightly).engine.SecondPart().Recorder.Break(etcd.ErrCompacted)
 			w.stopWrites()
 			w.saveSecondPart()
 		},
@@ -238,21 +233,6 @@ func TestOlderCRDEndsTheWaitForParts(t *testing.T) {
 		w.run()
 		if w.lists("101 100"); !strings.Contains(guard.PartsFailure(w.etcd.Status.SnapshotRequest, w.get(), time.Now()), "Upgrade the CRDs") {
 			t.Errorf("the Etcd keeps waiting for %+v", w.get().Status)
-		}
-	})
-}
-
-// The store's client spends seconds on its own attempts, during which etcd rejects writes.
-func TestRetryReportsAnUnreachableStoreBeforeItsDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), finishTimeout)
-		defer cancel()
-		began := time.Now()
-		err := retry(ctx, func(ctx context.Context) error {
-			return cmp.Or(pause.For(ctx, 3500*time.Millisecond), store.ErrUnreachable)
-		})
-		if took := time.Since(began); !errors.Is(err, store.ErrUnreachable) || took < 2*lastRetry || took > finishTimeout/2 {
-			t.Errorf("got %v after %v, want the store's error after 8s to 15s", err, took)
 		}
 	})
 }

@@ -54,7 +54,7 @@ func beforeRestore(t *testing.T, continuous *v1alpha1.ContinuousBackup, test fun
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "identity"}, Data: map[string][]byte{v1alpha1.KeyIdentity: []byte(identity.String())}}
 		must(t, errors.Join(w.api.Create(t.Context(), w.etcd), w.api.Create(t.Context(), b), w.api.Create(t.Context(), secret)))
 		w.newManager()
-		defer func() { w.r.recordings.end(etcdKind, nightly) }()
+		defer func() { w.r.backups.end(etcdKind, nightly) }()
 		w.run()
 		synctest.Wait()
 		w.write(10 * time.Minute)
@@ -63,7 +63,7 @@ func beforeRestore(t *testing.T, continuous *v1alpha1.ContinuousBackup, test fun
 }
 
 func (w *safetyWorld) newManager() {
-	w.r.recordings.end(etcdKind, nightly)
+	w.r.backups.end(etcdKind, nightly)
 	w.restart()
 	w.r.Clock, w.r.Inspector, w.r.Etcds = clock.RealClock{}, w, w
 	w.r.memberAt = func(name string, _ etcd.Options) recorder.Source {

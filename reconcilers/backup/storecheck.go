@@ -9,9 +9,11 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -32,25 +34,30 @@ type storeCheck struct {
 	result metav1.Condition
 	at     time.Time
 	// failures counts the checks that have not passed.
-	failures patience
+	failures engine.Backoff
 }
 
 // repeatAt returns when the check is due again, or zero. A check that writes is not repeated once it has
 // a result, because a versioned or immutable bucket keeps what it writes.
 func (s storeCheck) repeatAt(writes bool) time.Time {
 	switch {
-	case writes && (s.result.Status != metav1.ConditionUnknown || s.failures.failures >= maxProbes):
+	case writes && (s.result.Status != metav1.ConditionUnknown || s.failures.Failures >= maxProbes):
 		return time.Time{}
 	case s.result.Status == metav1.ConditionTrue:
 		return s.at.Add(linkCheckEvery)
 	}
-	return s.failures.until()
+	return s.failures.Until()
 }
 
 // storeChecker is the part of a reconcile that sets the condition RestoreReady.
 type storeChecker struct {
-	*backupCycle
-	taker *taker
+	frame
+	backup v1alpha1.Backup
+	out    *engine.Outcome
+	clock  clock.PassiveClock
+	store  store.Store
+	key    *snapshot.Key
+	last   *storeCheck
 }
 
 func (c *storeChecker) check(ctx context.Context) error {
@@ -59,13 +66,13 @@ func (c *storeChecker) check(ctx context.Context) error {
 		return nil
 	}
 	// The key keeps a reader of the status from testing guesses at the credentials.
-	fingerprint := hex.EncodeToString(c.keys.Key.Tag("store check", checker.Fingerprint()))
+	fingerprint := hex.EncodeToString(c.key.Tag("store check", checker.Fingerprint()))
 	last, writes := c.lastCheck(fingerprint), kindOf(c.backup) == talosKind
 
 	repeatAt := last.repeatAt(writes)
-	isDue := last.fingerprint == "" || !repeatAt.IsZero() && !c.Clock.Now().Before(repeatAt)
-	isRequested := c.taker.due.request != "" && last.result.Status != metav1.ConditionTrue
-	if isDue || c.took != "" && (!writes || isRequested) {
+	isDue := last.fingerprint == "" || !repeatAt.IsZero() && !c.clock.Now().Before(repeatAt)
+	isRequested := c.out.IsRequested && last.result.Status != metav1.ConditionTrue
+	if isDue || c.out.Taken != "" && (!writes || isRequested) {
 		result := c.run(ctx, checker, writes)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -73,12 +80,12 @@ func (c *storeChecker) check(ctx context.Context) error {
 		if result.Status == metav1.ConditionFalse && result.Reason != last.result.Reason {
 			c.Warn(result.Reason, result.Message)
 		}
-		now := c.Clock.Now()
-		last = storeCheck{fingerprint, result, now, last.failures.after(now, result.Status == metav1.ConditionTrue)}
-		c.memory.update(func(r *remembered) { r.storeCheck = last })
+		now := c.clock.Now()
+		last = storeCheck{fingerprint, result, now, last.failures.After(now, result.Status == metav1.ConditionTrue)}
+		*c.last = last
 	}
 	if at := last.repeatAt(writes); !at.IsZero() {
-		c.poll(at.Sub(c.Clock.Now()))
+		c.out.Poll(at.Sub(c.clock.Now()))
 	}
 	if writes {
 		c.backup.BackupStatus().ProbedStore = fingerprint
@@ -87,17 +94,17 @@ func (c *storeChecker) check(ctx context.Context) error {
 	return nil
 }
 
-// mayCheck is false while the store fails anyway, and while a restore or another change may be waiting for the status.
+// mayCheck is false while the store fails anyway, and during a restore.
 func (c *storeChecker) mayCheck() bool {
-	if c.seen == nil || c.subject.request() != nil {
+	if c.out.Catalog == nil {
 		return false
 	}
-	return c.trouble == nil || !slices.Contains([]string{v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable}, c.trouble.reason)
+	return c.out.Problem == nil || !slices.Contains([]string{v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable}, c.out.Problem.Reason)
 }
 
 // lastCheck returns the zero value unless this store was checked. The status outlasts a restart of the manager.
 func (c *storeChecker) lastCheck(fingerprint string) storeCheck {
-	if last := c.memory.get().storeCheck; last.fingerprint == fingerprint {
+	if last := *c.last; last.fingerprint == fingerprint {
 		return last
 	}
 	result := c.Condition(v1alpha1.ConditionRestoreReady)
@@ -115,8 +122,8 @@ func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bo
 		result = judgeProbe(c.store.Probe(ctx))
 	} else {
 		// Before the first snapshot, the response for a missing object shows whether the signature is accepted.
-		name := snapshot.SnapshotName(c.Clock.Now())
-		if newest := c.seen.Newest(c.Clock.Now()); newest != nil {
+		name := snapshot.SnapshotName(c.clock.Now())
+		if newest := c.out.Catalog.Newest(c.clock.Now()); newest != nil {
 			name = newest.Name
 		}
 		result = judgeLink(checker.CheckLink(ctx, snapshot.MetaName(name)))
@@ -147,9 +154,9 @@ func judgeLink(err error) metav1.Condition {
 	switch {
 	case err == nil:
 		return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonStoreChecked, Message: "The store accepts the signed links that a restore needs."}
-	case isStoreFailure(err) && !errors.Is(err, store.ErrUnreachable):
+	case engine.IsStoreFailure(err) && !errors.Is(err, store.ErrUnreachable):
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonSignedLinkRefused,
-			Message: "A restore would fail, because its pods download the snapshot with a signed link: " + causeOf(err)}
+			Message: "A restore would fail, because its pods download the snapshot with a signed link: " + engine.CauseOf(err)}
 	}
 	return unchecked("signed links", err)
 }
@@ -159,5 +166,5 @@ func unchecked(what string, err error) metav1.Condition {
 	if errors.Is(err, store.ErrUnreachable) {
 		reason = v1alpha1.ReasonStoreUnreachable
 	}
-	return metav1.Condition{Status: metav1.ConditionUnknown, Reason: reason, Message: fmt.Sprintf("Cannot check the %s that a restore needs: %s", what, causeOf(err))}
+	return metav1.Condition{Status: metav1.ConditionUnknown, Reason: reason, Message: fmt.Sprintf("Cannot check the %s that a restore needs: %s", what, engine.CauseOf(err))}
 }

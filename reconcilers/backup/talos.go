@@ -8,100 +8,108 @@ import (
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // talosSubject is the TalosCluster of a TalosEtcdBackup.
 type talosSubject struct {
-	*backupCycle
-	withoutEtcd
-	object   *v1alpha1.TalosEtcdBackup
-	cluster  *v1alpha1.TalosCluster
-	bundle   *talos.Bundle
-	machines []v1alpha1.TalosMachine
+	reconciler *Reconciler
+	object     *v1alpha1.TalosEtcdBackup
+	cluster    *v1alpha1.TalosCluster
+	bundle     *talos.Bundle
+	machines   []v1alpha1.TalosMachine
+	store      store.Store
+	keys       backup.Keys
+	// markerDoubt is why the marker in the store is ignored. It is nil without such a marker.
+	markerDoubt error
 }
 
-func (*talosSubject) report() {}
-
-func (c *talosSubject) announce() {
-	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, fmt.Sprintf("Taking a snapshot of TalosCluster %s.", c.cluster.Name))
+func (c *talosSubject) report(f frame, _ *backup.Catalog) {
+	setChangedInStore(f, v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
 }
 
-// observe reads what the cluster is, and opens the store.
-func (c *talosSubject) observe(ctx context.Context) error {
-	name := types.NamespacedName{Namespace: c.object.Namespace, Name: c.object.Spec.ClusterRef.Name}
-	c.cluster = &v1alpha1.TalosCluster{}
-	err := c.Live.Get(ctx, name, c.cluster)
-	switch {
-	case apierrors.IsNotFound(err):
-		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("TalosCluster %s does not exist. Create it, or delete this backup.", name.Name), true})
-	case err != nil:
-		return fmt.Errorf("get TalosCluster %s: %w", name, err)
+func (c *talosSubject) announcement() (reason, text string) {
+	return v1alpha1.ReasonInProgress, fmt.Sprintf("Taking a snapshot of TalosCluster %s.", c.cluster.Name)
+}
+
+func (c *talosSubject) open(ctx context.Context) (_ store.Store, _ backup.Keys, err error) {
+	r, name := c.reconciler, client.ObjectKey{Namespace: c.object.Namespace, Name: c.object.Spec.ClusterRef.Name}
+	c.cluster, err = cycle.Get[v1alpha1.TalosCluster](ctx, r.Live, name)
+	if err == nil && c.cluster == nil {
+		text := fmt.Sprintf("TalosCluster %s does not exist. Create it, or delete this backup.", name.Name)
+		err = engine.Problem{Reason: v1alpha1.ReasonClusterNotFound, Text: text, Stalls: true}
 	}
-	if c.store, err = c.Stores(ctx, c.object); err != nil {
-		return c.failed(err)
+	if err == nil {
+		c.store, err = r.Stores(ctx, c.object)
 	}
-	if c.bundle, err = c.Plane.Bundle(ctx, c.cluster); err != nil {
-		return c.failed(err)
+	if err == nil {
+		c.bundle, err = r.Plane.Bundle(ctx, c.cluster)
 	}
-	if c.keys, err = keyring.OfCluster(ctx, c.Live, c.cluster); err != nil {
-		return c.failed(err)
+	if err == nil {
+		c.keys, err = keyring.OfCluster(ctx, r.Live, c.cluster)
 	}
-	c.machines, err = c.Plane.Machines(ctx, c.object.Namespace, c.cluster.Name)
-	return err
+	if err == nil {
+		c.machines, err = r.Plane.Machines(ctx, name.Namespace, name.Name)
+	}
+	return c.store, c.keys, err
 }
 
 // rejoinPatience is how long a recovered etcd may go without backups before the backup is not Ready.
 const rejoinPatience = 15 * time.Minute
 
-// available ends the steps while a restore's marker is there. One that is not obeyed is told,
-// and stops no snapshot: else whoever writes to the store could end all backups with it.
-func (c *talosSubject) available(ctx context.Context) error {
+// CheckAvailable fails while the store has a restore's marker. A marker that cannot be verified stops no snapshot, because
+// anybody who can write to the store could otherwise end all backups.
+func (c *talosSubject) CheckAvailable(ctx context.Context) error {
 	m, _, err := restore.Markers{Store: c.store, Key: c.keys.Key, Cluster: c.cluster}.Load(ctx)
 	c.markerDoubt = nil
 	switch {
 	case err == nil:
 		text := fmt.Sprintf("A restore is in progress (the store contains its marker %s). No snapshots are taken or deleted until the restore ends.", restore.MarkerName)
-		if c.restoreOverdue = m.Failure != "" || m.RejoinSince != nil && c.Clock.Since(*m.RejoinSince) > rejoinPatience; c.restoreOverdue {
+		isOverdue := m.Failure != "" || m.RejoinSince != nil && c.reconciler.Clock.Since(*m.RejoinSince) > rejoinPatience
+		if isOverdue {
 			text += " The restore is paused or waiting, so new writes are not backed up. To see why, run " + shell.Command("quorate", "operation", "list", "-n", c.object.Namespace) + "."
 		}
-		return c.stop(trouble{v1alpha1.ReasonRestoreInProgress, text, false})
+		return engine.Problem{Reason: v1alpha1.ReasonRestoreInProgress, Text: text, IsOverdue: isOverdue}
 	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
 		return nil
 	case restore.Unusable(err):
 		c.markerDoubt = err
 		return nil
 	}
-	return c.failed(err)
+	return err
 }
 
-// errNobody says that there is no control plane to ask.
-var errNobody = errors.New("every control plane TalosMachine is missing, unapproved or being deleted; set spec.approved on at least one")
-
-// sources are the control planes that stay.
-func (c *talosSubject) sources(_ context.Context, meta *snapshot.Meta) (out []stored.Source, _ error) {
+// Members implements engine.Source.
+func (c *talosSubject) Members(_ context.Context, meta *snapshot.Meta) (out []stored.Source, _ error) {
 	meta.TalosClusterID, meta.EtcdClusterID, meta.Authorities = c.bundle.ClusterID(), string(c.cluster.Status.ClusterID), c.keys.Authorities
 	for _, m := range staying(c.machines) {
 		out = append(out, stored.Source{
-			Name:     "TalosMachine " + m.Name,
-			Open:     func(ctx context.Context) (io.ReadCloser, error) { return c.Source(ctx, c.bundle, &m) },
-			Standing: func(ctx context.Context) (stored.Standing, error) { return c.Etcd.Standing(ctx, c.bundle, &m) },
-			Quorum:   func(ctx context.Context) (stored.Quorum, error) { return c.Etcd.Quorum(ctx, c.bundle, &m) },
+			Name: "TalosMachine " + m.Name,
+			Open: func(ctx context.Context) (io.ReadCloser, error) { return c.reconciler.Source(ctx, c.bundle, &m) },
+			Standing: func(ctx context.Context) (stored.Standing, error) {
+				return c.reconciler.Etcd.Standing(ctx, c.bundle, &m)
+			},
+			Quorum: func(ctx context.Context) (stored.Quorum, error) { return c.reconciler.Etcd.Quorum(ctx, c.bundle, &m) },
 		})
 	}
 	if len(out) == 0 {
-		return nil, errNobody
+		return nil, engine.ErrNoControlPlane
 	}
 	return out, nil
 }
@@ -113,14 +121,14 @@ func staying(machines []v1alpha1.TalosMachine) []v1alpha1.TalosMachine {
 	})
 }
 
-// pinned are the snapshots that operations of the cluster name which are not at their
+// Pinned returns the snapshots that operations of the cluster name which are not at their
 // end, and those that a spec.keep may have retained before a restore reverted it.
-func (c *talosSubject) pinned(ctx context.Context) (map[string]bool, error) {
+func (c *talosSubject) Pinned(ctx context.Context, catalog *backup.Catalog) (map[string]bool, error) {
 	all := &v1alpha1.TalosOperationList{}
-	if err := c.Live.List(ctx, all, client.InNamespace(c.object.Namespace)); err != nil {
+	if err := c.reconciler.Live.List(ctx, all, client.InNamespace(c.object.Namespace)); err != nil {
 		return nil, fmt.Errorf("list TalosOperations: %w", err)
 	}
-	names := c.seen.DaysBeforeRestore(c.Clock.Now())
+	names := catalog.DaysBeforeRestore(c.reconciler.Clock.Now())
 	for _, op := range all.Items {
 		if r := op.Spec.EtcdRestore; r != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[r.Snapshot] = true
@@ -130,4 +138,74 @@ func (c *talosSubject) pinned(ctx context.Context) (map[string]bool, error) {
 		}
 	}
 	return names, nil
+}
+
+// Cluster implements engine.Source.
+func (c *talosSubject) Cluster() (engine.Cluster, bool) {
+	if c.bundle == nil {
+		return engine.Cluster{}, false
+	}
+	r, cluster, key := c.reconciler, c.cluster, c.keys.Key
+	var known []recorder.Source
+	return engine.Cluster{
+		Source: changes.Source{EtcdClusterID: string(cluster.Status.ClusterID)}, Identity: string(cluster.UID),
+		Quota: engine.DefaultQuota, ForbidsDeletions: c.markerDoubt != nil,
+		Members: func(ctx context.Context) ([]recorder.Source, error) {
+			found, err := r.talosMembers(ctx, client.ObjectKeyFromObject(cluster))
+			if err == nil {
+				known = found
+			} else if known != nil { // The API server may be down while etcd is not.
+				err = nil
+			}
+			return known, err
+		},
+		MayWrite: func(ctx context.Context, s store.Store) error {
+			_, _, err := restore.Markers{Store: s, Key: key, Cluster: cluster}.Load(ctx)
+			// Only the current status shows that the marker's restore has ended.
+			if live := (&v1alpha1.TalosCluster{}); err == nil && r.Live.Get(ctx, client.ObjectKeyFromObject(cluster), live) == nil {
+				_, _, err = restore.Markers{Store: s, Key: key, Cluster: live}.Load(ctx)
+			}
+			switch {
+			case err == nil:
+				return engine.ErrRestoring
+			case !errors.Is(err, restore.ErrNoMarker) && !errors.Is(err, restore.ErrEnded) && !restore.Unusable(err):
+				return err
+			}
+			return nil
+		},
+	}, true
+}
+
+func (r *Reconciler) talosMembers(ctx context.Context, name client.ObjectKey) (all []recorder.Source, _ error) {
+	cluster := &v1alpha1.TalosCluster{}
+	if err := r.Live.Get(ctx, name, cluster); err != nil {
+		return nil, fmt.Errorf("get TalosCluster %s: %w", name, err)
+	}
+	id, err := etcd.ParseID(cluster.Status.ClusterID)
+	if err != nil {
+		return nil, err
+	}
+	bundle, err := r.Plane.Bundle(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	machines, err := r.Plane.Machines(ctx, name.Namespace, name.Name)
+	for _, m := range staying(machines) {
+		o := controlplane.MemberOptions(bundle, &m)
+		o.ClusterID = id
+		all = append(all, r.member("TalosMachine "+m.Name, o))
+	}
+	return all, err
+}
+
+// IsTargeted implements engine.Source.
+func (c *talosSubject) IsTargeted(ctx context.Context) (bool, error) {
+	var all v1alpha1.TalosOperationList
+	if err := c.reconciler.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
+		return false, fmt.Errorf("list TalosOperations: %w", err)
+	}
+	return slices.ContainsFunc(all.Items, func(op v1alpha1.TalosOperation) bool {
+		r := op.Spec.EtcdRestore
+		return r != nil && r.Target != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted && c.reconciler.Clock.Since(op.CreationTimestamp.Time) < targetAge
+	}), nil
 }

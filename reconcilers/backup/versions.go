@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
@@ -39,12 +37,12 @@ func versionsToSave(e *v1alpha1.Etcd) (versions [][]string) {
 	return versions
 }
 
-// unsavedVersion returns the members of a version without a snapshot, or nil. Members leave and join a
+// UnsavedVersion returns the members of a version without a snapshot, or nil. Members leave and join a
 // group, so one member in common is enough.
-func (c *etcdSubject) unsavedVersion() []string {
+func (c *etcdSubject) UnsavedVersion(catalog *backup.Catalog) []string {
 	dispute := c.etcd.Status.Repair.DisputedSince.Time
 	var saved []string
-	for _, e := range c.seen.SavedVersions(dispute) {
+	for _, e := range catalog.SavedVersions(dispute) {
 		saved = append(saved, e.VersionOf(dispute)...)
 	}
 	for _, members := range versionsToSave(c.etcd) {
@@ -55,32 +53,30 @@ func (c *etcdSubject) unsavedVersion() []string {
 	return nil
 }
 
-func (c *etcdSubject) versionSources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error) {
-	ids, e := c.unsavedVersion(), c.etcd.DeepCopy()
+// VersionMembers implements engine.Operator.
+func (c *etcdSubject) VersionMembers(ctx context.Context, ids []string, meta *snapshot.Meta) ([]stored.Source, error) {
+	e := c.etcd.DeepCopy()
 	c.identify(meta)
 	meta.MarkVersion(e.Status.Repair.DisputedSince.Time, ids)
 	// A member that the status does not list is no source.
 	e.Status.Members = slices.DeleteFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return !slices.Contains(ids, string(m.ID)) })
-	return c.Etcds.Members(ctx, e)
+	return c.reconciler.Etcds.Members(ctx, e)
 }
 
 // report sets VersionsSaved during a dispute, and until the loss of a version is acknowledged.
-func (c *etcdSubject) report() {
-	if c.seen == nil {
-		return
-	}
+func (c *etcdSubject) report(f frame, catalog *backup.Catalog) {
 	var descriptions []string
 	if c.etcd != nil { // A dispute that continues after an overwrite has a new time.
 		for _, dispute := range slices.CompactFunc([]time.Time{c.etcd.Status.Repair.OverwrittenDispute.Time, c.etcd.Status.Repair.DisputedSince.Time}, time.Time.Equal) {
-			if saved := c.seen.SavedVersions(dispute); len(saved) > 0 {
+			if saved := catalog.SavedVersions(dispute); len(saved) > 0 {
 				descriptions = append(descriptions, describeVersions(c.object, dispute, saved))
 			}
 		}
 	}
 	if len(descriptions) > 0 {
-		c.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, strings.Join(descriptions, " After a version was overwritten: "))
+		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, strings.Join(descriptions, " After a version was overwritten: "))
 	} else {
-		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionVersionsSaved)
+		f.RemoveConditions(v1alpha1.ConditionVersionsSaved)
 	}
 }
 

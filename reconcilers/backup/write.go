@@ -14,7 +14,7 @@ import (
 )
 
 // A recording must be reported while a reconcile spends minutes on a snapshot, and so must the second part of a
-// safety snapshot. Each works on its own copy of the backup, and writes only through the recording's statusWriter.
+// safety snapshot. Each works on its own copy of the backup, and writes only through the backup's statusWriter.
 
 // writeTimeout bounds how long one write keeps the others waiting.
 const writeTimeout = 30 * time.Second
@@ -30,44 +30,30 @@ func (w *statusWriter) write(ctx context.Context, write func(context.Context) er
 	return write(ctx)
 }
 
-// WriteStatus writes the status with the recording's latest state. A report since the backup was read is no conflict.
-func (c *backupCycle) WriteStatus(ctx context.Context) error {
-	if c.recording == nil {
-		describeRecording(c)
-		return c.frame.WriteStatus(ctx)
-	}
-	return c.recording.status.write(ctx, func(ctx context.Context) error {
-		describeRecording(c)
-		err := c.frame.WriteStatus(ctx)
-		if apierrors.IsConflict(err) && c.skipReports(ctx) {
-			return c.frame.WriteStatus(ctx)
+// SaveStatus writes the status with the recording's latest state. A report since the backup was read is no conflict.
+func (h *host) SaveStatus(ctx context.Context) error {
+	return h.state.writer.write(ctx, func(ctx context.Context) error {
+		h.describeRecording()
+		err := h.frame.WriteStatus(ctx)
+		if apierrors.IsConflict(err) && h.skipReports(ctx) {
+			return h.frame.WriteStatus(ctx)
 		}
 		return err
 	})
 }
 
 // skipReports moves on to the backup's current version, and returns false if more than reports have changed it.
-func (c *backupCycle) skipReports(ctx context.Context) bool {
-	live := emptyLike(c.backup)
-	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(c.backup), live); err != nil {
+func (h *host) skipReports(ctx context.Context) bool {
+	live := emptyLike(h.backup)
+	if err := h.reconciler.Live.Get(ctx, client.ObjectKeyFromObject(h.backup), live); err != nil {
 		return false
 	}
-	if !equality.Semantic.DeepEqual(withoutReport(live), withoutReport(c.stored)) {
+	if !equality.Semantic.DeepEqual(withoutReport(live), withoutReport(h.stored)) {
 		return false
 	}
-	c.stored.SetResourceVersion(live.GetResourceVersion())
-	*c.stored.BackupStatus() = *live.BackupStatus()
+	h.stored.SetResourceVersion(live.GetResourceVersion())
+	*h.stored.BackupStatus() = *live.BackupStatus()
 	return true
-}
-
-func emptyLike(b v1alpha1.Backup) v1alpha1.Backup {
-	switch kindOf(b) {
-	case etcdKind:
-		return &v1alpha1.EtcdBackup{}
-	case externalKind:
-		return &v1alpha1.ExternalEtcdBackup{}
-	}
-	return &v1alpha1.TalosEtcdBackup{}
 }
 
 // withoutReport returns what a reconcile's decisions depend on.

@@ -1,4 +1,4 @@
-package backup
+package external
 
 import (
 	"bytes"
@@ -22,23 +22,23 @@ import (
 // its lifetime. cert-manager renews a certificate when a third is left.
 const certificateNotice = 30 * 24 * time.Hour
 
-// credentials give access to an external cluster. Every field may be nil.
-type credentials struct {
+// Credentials give access to an external cluster. Every field may be nil.
+type Credentials struct {
 	tls   *tls.Config
 	login *login.Credentials
 	// expiring is the client certificate or the CA, whichever expires first.
 	expiring *x509.Certificate
 }
 
-// parseCredentials reads the Secret of spec.credentialsRef. secret is nil if the spec names none.
-func parseCredentials(secret *corev1.Secret, endpoints []string) (c credentials, err error) {
+// ParseCredentials reads the data of the Secret of spec.credentialsRef. secret is nil if the spec names none.
+func ParseCredentials(secret map[string][]byte, endpoints []string) (c Credentials, err error) {
 	hasTLS := strings.HasPrefix(endpoints[0], "https://")
 	if slices.ContainsFunc(endpoints, func(url string) bool { return strings.HasPrefix(url, "https://") != hasTLS }) {
 		return c, errors.New("spec.endpoints mixes http and https")
 	}
 	// echo ends a value with a line break, and some editors begin it with a byte order mark.
 	value := func(key string) []byte {
-		return bytes.TrimRight(bytes.TrimPrefix(cmp.Or(secret, &corev1.Secret{}).Data[key], []byte("\ufeff")), "\r\n")
+		return bytes.TrimRight(bytes.TrimPrefix(secret[key], []byte("\ufeff")), "\r\n")
 	}
 	ca, certificate, key := value(corev1.ServiceAccountRootCAKey), value(corev1.TLSCertKey), value(corev1.TLSPrivateKeyKey)
 	user, password := string(value(corev1.BasicAuthUsernameKey)), string(value(corev1.BasicAuthPasswordKey))
@@ -87,8 +87,8 @@ func parseTLS(ca, certificate, key []byte) (_ *tls.Config, expiring *x509.Certif
 	return config, expiring, nil
 }
 
-// expiryText returns the message of the condition CertificateExpiring, or "".
-func (c credentials) expiryText(secret string, now time.Time) string {
+// ExpiryText returns the message of the condition CertificateExpiring, or "".
+func (c Credentials) ExpiryText(secret string, now time.Time) string {
 	e := c.expiring
 	if e == nil || e.NotAfter.Sub(now) > min(certificateNotice, e.NotAfter.Sub(e.NotBefore)/4) {
 		return ""

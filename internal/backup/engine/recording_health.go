@@ -1,4 +1,4 @@
-package backup
+package engine
 
 import (
 	"cmp"
@@ -8,10 +8,8 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/internal/restore/listed"
@@ -23,10 +21,10 @@ import (
 const (
 	// lateAfter is how far beyond two intervals a recording may be behind, so that an election changes no condition.
 	lateAfter = 15 * time.Second
-	// clusterStart is how long the pods of a stopped cluster may take to serve again.
-	clusterStart = 2 * time.Minute
-	// reasonStarting is a reason of the condition Recording that is no failure.
-	reasonStarting = "Starting"
+	// ClusterStart is how long the pods of a stopped cluster may take to serve again.
+	ClusterStart = 2 * time.Minute
+	// ReasonStarting is a reason of the condition Recording that is no failure.
+	ReasonStarting = "Starting"
 )
 
 // recordingState is all that decisions about a recording need.
@@ -37,7 +35,7 @@ type recordingState struct {
 	quota int64
 	key   string
 	// held is why nothing is recorded, or the zero value.
-	held trouble
+	held Problem
 	// survey is nil until the store was listed.
 	survey *survey
 	// startingUntil is when a new recorder that has stored nothing becomes late.
@@ -54,8 +52,9 @@ type recordingState struct {
 	mismatch time.Time
 	// note describes the last gap or damage.
 	note string
-	// backup is the backup's name, and baseAt the earliest time of another snapshot for the recording.
-	backup types.NamespacedName
+	// snapshotCommand is that of the settings.
+	snapshotCommand string
+	// baseAt is the earliest time of another snapshot for the recording.
 	baseAt time.Time
 	// isBaseWithheld is set while that snapshot waits for the Etcd's request to end.
 	isBaseWithheld bool
@@ -101,7 +100,7 @@ func (r *recordingState) update(current recorder.State) {
 	r.survey = &grown
 }
 
-func (r recordingState) isHeld() bool { return r.held.reason != "" }
+func (r recordingState) isHeld() bool { return r.held.Reason != "" }
 
 // isSurveyed reports whether the last listing saw the chain that is being recorded.
 func (r recordingState) isSurveyed() bool {
@@ -132,15 +131,15 @@ func (r *recordingState) noteMismatch(at time.Time) {
 }
 
 // verdict returns the reason and the message of the condition Recording.
-func (r recordingState) verdict(now time.Time) trouble {
+func (r recordingState) verdict(now time.Time) Problem {
 	t := r.diagnose(now)
 	if r.note != "" {
-		t.text += " " + r.note
+		t.Text += " " + r.note
 	}
 	return t
 }
 
-func (r recordingState) diagnose(now time.Time) trouble {
+func (r recordingState) diagnose(now time.Time) Problem {
 	lag := now.Sub(r.Stored.Until)
 	isLate := lag > 2*r.interval+lateAfter
 	// While the recording is ahead of the clock, the lag cannot show that it has stopped.
@@ -152,25 +151,25 @@ func (r recordingState) diagnose(now time.Time) trouble {
 	switch {
 	case r.isHeld():
 		return r.held
-	case errors.Is(r.UploadError, errRestoring):
-		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "Nothing is uploaded until the restore ends."}
+	case errors.Is(r.UploadError, ErrRestoring):
+		return Problem{Reason: v1alpha1.ReasonRestoreInProgress, Text: "Nothing is uploaded until the restore ends."}
 	case mayHaveStopped && r.UploadError != nil:
 		return diagnoseUpload(r.UploadError)
 	case r.isStarting(now):
-		return trouble{reason: reasonStarting, text: "The recording is starting, and waits for etcd."}
+		return Problem{Reason: ReasonStarting, Text: "The recording is starting, and waits for etcd."}
 	case mayHaveStopped && r.WatchError != nil:
 		return diagnoseWatch(r.WatchError)
 	case isAhead:
-		return trouble{reason: listed.ReasonClockSetBack, text: "The manager's clock was set back. Changes are recorded, and can be restored by revision or as the latest state, " +
+		return Problem{Reason: listed.ReasonClockSetBack, Text: "The manager's clock was set back. Changes are recorded, and can be restored by revision or as the latest state, " +
 			"but not by time until " + conditions.Time(r.Stored.Until) + ". Check the clocks of the manager's nodes."}
 	case isLate:
-		return trouble{reason: v1alpha1.ReasonWatchFailed, text: "The recording is waiting for etcd or for the object store. " + retrying}
+		return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "The recording is waiting for etcd or for the object store. " + Retrying}
 	case !r.isSurveyed() || r.survey.base == nil:
 		return r.awaitingSnapshot("Changes are recorded, but cannot be restored until Quorate has taken a snapshot.", now)
 	case accessIsOutdated:
 		return r.awaitingSnapshot("Users, roles or authentication have changed. A restore has those of "+r.survey.base.Name+" until Quorate has taken a snapshot.", now)
 	}
-	return trouble{reason: v1alpha1.ReasonRecording, text: fmt.Sprintf("Every change is recorded, and uploaded every %s.", r.interval)}
+	return Problem{Reason: v1alpha1.ReasonRecording, Text: fmt.Sprintf("Every change is recorded, and uploaded every %s.", r.interval)}
 }
 
 // isStarting reports whether a new recorder still has time for its first upload, and for the listing that finds it.
@@ -189,50 +188,52 @@ func timeToStart(before *metav1.Condition, interval time.Duration) time.Duration
 	switch before.Reason {
 	case v1alpha1.ReasonRecording:
 		return allowedLag
-	case v1alpha1.ReasonHibernated, v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonEtcdNotRunning, v1alpha1.ReasonClusterNotFound, reasonStarting:
-		return allowedLag + clusterStart
+	case v1alpha1.ReasonHibernated, v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonEtcdNotRunning, v1alpha1.ReasonClusterNotFound, ReasonStarting:
+		return allowedLag + ClusterStart
 	}
 	return 0
 }
 
-func (r recordingState) awaitingSnapshot(text string, now time.Time) trouble {
+func (r recordingState) awaitingSnapshot(text string, now time.Time) Problem {
 	if r.snapshotFailed {
-		return trouble{reason: v1alpha1.ReasonAwaitingSnapshot, text: text + " The last attempt failed; the condition Ready says why. " + retrying}
+		return Problem{Reason: v1alpha1.ReasonAwaitingSnapshot, Text: text + " The last attempt failed; the condition Ready says why. " + Retrying}
 	}
 	if r.baseAt.After(now) {
 		text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
 	}
-	text += " To take it now, run " + shell.Command("quorate", "backup", "now", r.backup.Name, "-n", r.backup.Namespace) + "."
-	return trouble{reason: v1alpha1.ReasonAwaitingSnapshot, text: text}
+	if r.snapshotCommand != "" {
+		text += " To take it now, run " + r.snapshotCommand + "."
+	}
+	return Problem{Reason: v1alpha1.ReasonAwaitingSnapshot, Text: text}
 }
 
-func diagnoseWatch(err error) trouble {
+func diagnoseWatch(err error) Problem {
 	switch {
 	case errors.Is(err, recorder.ErrNoScratch):
-		return trouble{reason: v1alpha1.ReasonRecordingLimit, text: "Changes are not recorded: " + conditions.Sentence(err) +
+		return Problem{Reason: v1alpha1.ReasonRecordingLimit, Text: "Changes are not recorded: " + conditions.Sentence(err) +
 			" Check the object stores of this namespace's backups, and the manager's disk."}
 	case login.IsDenied(err):
-		return trouble{reason: v1alpha1.ReasonWatchFailed, text: "etcd denies the manager access, so authentication was enabled or changed outside Quorate. " +
-			"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. Undo that change, update an ExternalEtcdBackup's credentials, or let an Etcd's spec.etcd.auth manage authentication. " + retrying}
+		return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "etcd denies the manager access, so authentication was enabled or changed outside Quorate. " +
+			"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. Undo that change, update an ExternalEtcdBackup's credentials, or let an Etcd's spec.etcd.auth manage authentication. " + Retrying}
 	}
-	return trouble{reason: v1alpha1.ReasonWatchFailed, text: "No member sends its changes: " + conditions.Cut(conditions.Sentence(err), maxLogged) +
-		" Check that the cluster has a quorum, and that the manager can reach etcd's client port. " + retrying}
+	return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "No member sends its changes: " + conditions.Cut(conditions.Sentence(err), MaxLogged) +
+		" Check that the cluster has a quorum, and that the manager can reach etcd's client port. " + Retrying}
 }
 
-func diagnoseUpload(err error) trouble {
-	t, remedy := trouble{reason: v1alpha1.ReasonStoreUnreachable}, ""
+func diagnoseUpload(err error) Problem {
+	t, remedy := Problem{Reason: v1alpha1.ReasonStoreUnreachable}, ""
 	for _, f := range storeFailures {
 		if errors.Is(err, f.kind) {
-			t.reason, remedy = f.reason, f.remedy
+			t.Reason, remedy = f.reason, f.remedy
 			break
 		}
 	}
-	t.text = "Changes wait in the manager's scratch space, because they cannot be uploaded: " + causeOf(err) + " " + remedy + retrying
+	t.Text = "Changes wait in the manager's scratch space, because they cannot be uploaded: " + CauseOf(err) + " " + remedy + Retrying
 	return t
 }
 
-// isIdle reports whether a reason of Recording means that there is nothing to record.
-func isIdle(reason string) bool {
+// IsIdle reports whether a reason of Recording means that there is nothing to record.
+func IsIdle(reason string) bool {
 	return reason == v1alpha1.ReasonHibernated || reason == v1alpha1.ReasonRestoreInProgress
 }
 

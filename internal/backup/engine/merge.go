@@ -1,4 +1,4 @@
-package backup
+package engine
 
 import (
 	"cmp"
@@ -16,38 +16,47 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// merger is the part of a reconcile that merges safety snapshots, and deletes their parts.
+// merger is the part of a cycle that merges safety snapshots, and deletes their parts.
 type merger struct {
-	*backupCycle
-	continuous *recordingCycle
-	summary    *summary
+	env          *Environment
+	settings     *Settings
+	source       Source
+	operator     Operator
+	memory       *memory
+	out          *Outcome
+	status       *Status
+	saved        *Status
+	contents     *contents
+	continuous   *continuous
+	safety       *safety
+	report       func(context.Context) error
+	untilNewWork interruptible
 }
 
 // merge turns the snapshots in parts into ordinary ones, once no restore needs the disks and the network.
 func (c *merger) merge(ctx context.Context) error {
-	if c.inParts != nil || c.markerDoubt != nil || c.seen.RecordsErr != nil {
+	if c.safety.inParts != nil || forbidsDeletions(c.source) || c.contents.catalog.RecordsErr != nil {
 		return nil //nolint:nilerr // RetentionFailed reports a record that cannot be read.
 	}
-	if len(c.seen.Records)+len(c.seen.SpentParts(nil)) == 0 {
-		c.memory.update(func(r *remembered) { r.partDeletions = stuck{} })
+	if len(c.contents.catalog.Records)+len(c.contents.catalog.SpentParts(nil)) == 0 {
+		c.memory.partDeletions = failedDeletions{}
 		return nil
 	}
-	records, rule, deletions := c.seen.Records, backup.PolicyOf(c.backup).Lifecycle(), c.memory.get().partDeletions
-	mayDelete := !rule.IsSet() && !c.waitsFor(deletions.patience)
+	records, rule, deletions := c.contents.catalog.Records, c.settings.Lifecycle(), c.memory.partDeletions
+	mayDelete := !rule.IsSet() && !c.out.waitsFor(deletions.backoff)
 	// Only the deletion of its parts, or a failure, is a reason to download a merged snapshot again.
-	if !mayDelete && c.Condition(v1alpha1.ConditionMergeFailed) == nil {
+	if !mayDelete && meta.FindStatusCondition(c.status.Conditions, v1alpha1.ConditionMergeFailed) == nil {
 		records = slices.DeleteFunc(slices.Clone(records), func(r changes.Parts) bool {
-			return c.seen.IsMerged(r) || rule.HasExpired(r.Base.Time, c.Clock.Now())
+			return c.contents.catalog.IsMerged(r) || rule.HasExpired(r.Base.Time, c.env.Clock.Now())
 		})
 		if len(records) == 0 {
 			return nil
 		}
 	}
-	if restoring, err := c.subject.isRestoring(ctx); err != nil || restoring {
-		c.poll(unwell)
+	if restoring, err := c.operator.IsRestoring(ctx); err != nil || restoring {
+		c.out.Poll(ProblemRetry)
 		return err
 	}
 	merged, unmerged, err := c.mergeAll(ctx, records)
@@ -55,24 +64,24 @@ func (c *merger) merge(ctx context.Context) error {
 		return err
 	}
 	if len(merged) > 0 {
-		if err := c.readCatalog(ctx); err != nil {
-			return c.failed(err)
+		if err := c.contents.refresh(ctx); err != nil {
+			return err
 		}
 	}
 	if !mayDelete {
 		return nil
 	}
 	deleted, err := c.deleteParts(ctx, merged, unmerged)
-	if errors.Is(err, cycle.ErrOver) || err != nil && ctx.Err() != nil {
+	if errors.Is(err, errOver) || err != nil && ctx.Err() != nil {
 		return err
 	}
-	deletions = c.afterDeletion(deletions, err)
-	c.memory.update(func(r *remembered) { r.partDeletions = deletions })
+	deletions = c.out.afterDeletion(deletions, err)
+	c.memory.partDeletions = deletions
 	if !deleted {
 		return nil
 	}
-	if err := c.readCatalog(ctx); err != nil {
-		return c.failed(err)
+	if err := c.contents.refresh(ctx); err != nil {
+		return err
 	}
 	c.continuous.surveyChanges(ctx)
 	return nil
@@ -83,35 +92,31 @@ func (c *merger) mergeAll(ctx context.Context, records []changes.Parts) (merged,
 	if len(records) == 0 {
 		return nil, nil, nil
 	}
-	if c.waitsFor(c.memory.get().merges) {
+	if c.out.waitsFor(c.memory.merges) {
 		return nil, records, nil
 	}
-	if err := c.summary.status(ctx); err != nil { // A snapshot's result does not wait for the merge.
+	if err := c.report(ctx); err != nil { // A snapshot's result does not wait for the merge.
 		return nil, nil, err
 	}
 	var failure string
 	for _, record := range records {
 		switch err := c.mergeOne(ctx, record); {
 		case err == nil:
-			c.log.Info("merged a safety snapshot", "name", record.Name)
+			c.env.Log.Info("merged a safety snapshot", "name", record.Name)
 			merged = append(merged, record)
 		case errors.Is(err, errNewWork), ctx.Err() != nil:
-			c.AgainWithin(soonest)
-			return nil, nil, cycle.ErrOver
+			c.out.AgainWithin(Soonest)
+			return nil, nil, errOver
 		default:
 			unmerged, failure = append(unmerged, record), mergeFailure(record, err)
 		}
 	}
-	c.memory.update(func(r *remembered) { r.merges = r.merges.after(c.Clock.Now(), failure == "") })
+	c.memory.merges = c.memory.merges.After(c.env.Clock.Now(), failure == "")
+	c.out.MergeFailure = &failure
 	if failure == "" {
-		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionMergeFailed)
 		return merged, nil, nil
 	}
-	if was := c.Condition(v1alpha1.ConditionMergeFailed); was == nil || was.Message != failure {
-		c.Warn(v1alpha1.ConditionMergeFailed, failure)
-	}
-	c.SetCondition(v1alpha1.ConditionMergeFailed, true, v1alpha1.ReasonSnapshotFailed, failure)
-	c.AgainWithin(c.memory.get().merges.until().Sub(c.Clock.Now()))
+	c.out.AgainWithin(c.memory.merges.Until().Sub(c.env.Clock.Now()))
 	return merged, unmerged, nil
 }
 
@@ -119,9 +124,9 @@ func (c *merger) mergeOne(ctx context.Context, record changes.Parts) error {
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
 	return c.untilNewWork(ctx, func(ctx context.Context) error {
-		share, done := snapshot.WithShare(ctx, poolOf(c.backup), c.backup.GetNamespace())
+		share, done := snapshot.WithShare(ctx, c.env.Pool, c.settings.Namespace)
 		defer done()
-		_, err := c.archive().Merge(share, record, c.Clock.Now)
+		_, err := c.contents.repository().Merge(share, record, c.env.Clock.Now)
 		return progress.Explain(share, err)
 	})
 }
@@ -132,24 +137,24 @@ func mergeFailure(record changes.Parts, err error) string {
 		return text + fmt.Sprintf("A part is missing or damaged, so restore %s cannot be undone completely. Check the bucket's lifecycle rules and who has write access. "+
 			"The first part is snapshot %s, which you can restore by that name.", record.UndoOf, record.Base.Name)
 	}
-	return text + "The parts are kept, and Quorate can restore them. " + retrying
+	return text + "The parts are kept, and Quorate can restore them. " + Retrying
 }
 
 // deleteParts deletes what only the merged snapshots needed, and what restores that did not happen have left. The
 // records go last, because they tell the next attempt which snapshots were parts. It reports whether it tried to delete anything.
 func (c *merger) deleteParts(ctx context.Context, merged, unmerged []changes.Parts) (tried bool, _ error) {
-	pinned, err := c.subject.pinned(ctx)
+	pinned, err := c.source.Pinned(ctx, c.contents.catalog)
 	if err != nil {
 		return false, err
 	}
-	targeted, err := c.subject.isTargeted(ctx)
+	targeted, err := c.source.IsTargeted(ctx)
 	if err != nil {
 		return false, err
 	}
-	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil || c.continuous.unlisted != nil {
+	if err := c.out.fail(c.source.CheckAvailable(ctx)); err != nil || forbidsDeletions(c.source) || c.continuous.unlisted != nil {
 		return false, cmp.Or(err, c.continuous.unlisted)
 	}
-	for _, part := range c.seen.SpentParts(unmerged) {
+	for _, part := range c.contents.catalog.SpentParts(unmerged) {
 		if pinned[part.Name] || targeted { // It is left to the retention.
 			continue
 		}
@@ -159,14 +164,14 @@ func (c *merger) deleteParts(ctx context.Context, merged, unmerged []changes.Par
 		}
 		for _, name := range names {
 			tried = true
-			if err := c.store.Delete(ctx, name); err != nil {
+			if err := c.contents.repository().Store.Delete(ctx, name); err != nil {
 				return true, err
 			}
 		}
 	}
 	for _, record := range merged {
 		tried = true
-		if err := c.archive().DeleteRecord(ctx, record); err != nil {
+		if err := c.contents.repository().DeleteRecord(ctx, record); err != nil {
 			return true, err
 		}
 	}
@@ -176,16 +181,16 @@ func (c *merger) deleteParts(ctx context.Context, merged, unmerged []changes.Par
 // objectsOf returns what can be deleted with a first part, in order. A continuous backup keeps its segments, and the snapshots that they need.
 func (c *merger) objectsOf(ctx context.Context, part backup.SpentPart, unmerged []changes.Parts) (names []string, _ error) {
 	isNeeded := c.continuous.retention.Needed[part.Name]
-	if c.backup.BackupSpec().Continuous == nil {
-		l, err := c.archive().ListSegments(ctx)
+	if c.settings.Continuous == nil {
+		l, err := c.contents.repository().ListSegments(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if own, ok := part.OwnSegments(l.Segments, unmerged); ok && !c.seen.IsPromised(part, own, c.stored.BackupStatus().Continuous) {
+		if own, ok := part.OwnSegments(l.Segments, unmerged); ok && !c.contents.catalog.IsPromised(part, own, c.saved.Continuous) {
 			for _, s := range own {
 				names = append(names, s.Name)
 			}
-			isNeeded, c.backup.BackupStatus().Continuous = false, nil // The next listing must not miss them.
+			isNeeded, c.status.Continuous = false, nil // The next listing must not miss them.
 		}
 	}
 	if isNeeded {

@@ -1,4 +1,4 @@
-package backup
+package engine
 
 import (
 	"time"
@@ -36,7 +36,7 @@ type demands struct {
 	base   baseNeed
 	baseAt time.Time
 	// failures are those of the last attempts.
-	failures patience
+	failures Backoff
 	retries  requestedRetries
 }
 
@@ -63,7 +63,7 @@ func (s dueSnapshot) isNone() bool { return s == dueSnapshot{} }
 
 // nextSnapshot decides which snapshot is due, and why. The cases are in the order of their priority.
 func nextSnapshot(d demands, now time.Time) dueSnapshot {
-	retryAt := d.failures.until()
+	retryAt := d.failures.Until()
 	if d.request != "" && d.firstPart == 0 { // The user may have fixed the cause of the failure.
 		retryAt = d.retries.until(d.request, retryAt)
 	}

@@ -1,4 +1,4 @@
-package backup
+package external
 
 import (
 	"context"
@@ -53,8 +53,8 @@ func (h hosts) read(_ context.Context, o etcd.Options) (etcd.Progress, error) {
 	return p, nil
 }
 
-func (h hosts) track(t *testing.T, endpoints ...string) *tracker {
-	following := &tracker{read: h.read, clock: clock.RealClock{}}
+func (h hosts) track(t *testing.T, endpoints ...string) *Tracker {
+	following := &Tracker{read: h.read, clock: clock.RealClock{}}
 	following.survey(t.Context(), func(s *tracked) { s.endpoints = urlsAt(endpoints...) })
 	return following
 }
@@ -64,13 +64,13 @@ func TestTrackerFollowsReplacedMembers(t *testing.T) {
 	network := hosts{"a": c, "b": c, "c": c}
 	following := network.track(t, "a")
 	first := following.get()
-	if following.refresh(t.Context()) || !slices.Equal(following.get().usable, urlsAt("b", "c", "a")) {
+	if following.Refresh(t.Context()) || !slices.Equal(following.get().usable, urlsAt("b", "c", "a")) {
 		t.Errorf("without a change, the tracker has %+v", following.get())
 	}
 	for removed, added := range map[string]string{"a": "d", "b": "e", "c": "f"} {
 		delete(network, removed)
 		network[added] = c
-		if !following.refresh(t.Context()) {
+		if !following.Refresh(t.Context()) {
 			t.Errorf("the replacement of %s starts no reconcile", removed)
 		}
 	}
@@ -80,7 +80,7 @@ func TestTrackerFollowsReplacedMembers(t *testing.T) {
 	}
 
 	*c = *newOutsideCluster(2)
-	following.refresh(t.Context())
+	following.Refresh(t.Context())
 	if s := following.get(); s.history.id != first.history.id || !errors.Is(s.failure, errReplaced) {
 		t.Errorf("another cluster at the advertised addresses gives %+v", s)
 	}
@@ -132,9 +132,9 @@ func TestHistoryEndsExactlyAtARestore(t *testing.T) {
 				c, steps := before, append(slices.Clip(path), fmt.Sprint(event.name, " and ", writes, " writes"))
 				event.apply(&c)
 				c.index, c.revision = c.index+writes, c.revision+writes
-				following := &tracker{read: hosts{"a": &c}.read, clock: clock.RealClock{}, state: known}
+				following := &Tracker{read: hosts{"a": &c}.read, clock: clock.RealClock{}, state: known}
 				_, err := following.verify(t.Context(), known.history.id, known.usable[0])
-				following.refresh(t.Context())
+				following.Refresh(t.Context())
 				if hasEnded := following.get().history.id != known.history.id; hasEnded != event.ends || (err != nil) != event.ends {
 					t.Fatalf("after %q, the history has ended: %t, and a read gives %v", steps, hasEnded, err)
 				}
@@ -175,8 +175,8 @@ func TestRecordingLearnsOfTheQuotaAndOfCorruption(t *testing.T) {
 	c.isCorrupt = true
 	following := hosts{"a": c}.track(t, "a")
 	c.isCorrupt = false
-	following.refresh(t.Context())
-	if w, _ := (&externalSubject{backupCycle: &backupCycle{}, cluster: following.get()}).watched(); w.mismatch.IsZero() || w.quota != 8<<30 {
-		t.Errorf("the last mismatch is at %s, and the quota is %d", w.mismatch, w.quota)
+	following.Refresh(t.Context())
+	if w, _ := following.Source().Cluster(); w.Mismatch.IsZero() || w.Quota != 8<<30 {
+		t.Errorf("the last mismatch is at %s, and the quota is %d", w.Mismatch, w.Quota)
 	}
 }

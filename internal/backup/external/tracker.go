@@ -1,4 +1,4 @@
-package backup
+package external
 
 import (
 	"context"
@@ -12,21 +12,23 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/utils/clock"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/etcd"
 )
 
 const (
-	// trackEvery is shorter than the replacement of three members, because etcd demands five healthy seconds before each change.
-	trackEvery = 10 * time.Second
+	// TrackEvery is how often to call Tracker.Refresh. It is shorter than the replacement of three members,
+	// because etcd demands five healthy seconds before each change.
+	TrackEvery = 10 * time.Second
 	// progressTimeout is short, because a survey waits for every member.
 	progressTimeout = 5 * time.Second
 )
 
 var errTwoClusters = errors.New("the endpoints belong to different clusters")
 
-// tracker follows the members and the history of an external cluster. Reconciles and the recording share it.
-type tracker struct {
+// Tracker follows the members and the history of an external cluster. Cycles and the recording share it.
+type Tracker struct {
 	read  func(context.Context, etcd.Options) (etcd.Progress, error)
 	clock clock.PassiveClock
 
@@ -36,10 +38,23 @@ type tracker struct {
 	state     tracked
 }
 
+// Known is what an earlier process has left. Any field may be empty.
+type Known struct {
+	Catalog backup.Catalog
+	// MemberURLs were found at Endpoints.
+	Endpoints, MemberURLs []string
+}
+
+// NewTracker continues the history of the newest snapshot. read is etcd.ReadProgress, except in tests.
+func NewTracker(known Known, read func(context.Context, etcd.Options) (etcd.Progress, error), clock clock.PassiveClock) *Tracker {
+	state := tracked{history: historyOf(known.Catalog.Newest(clock.Now())), endpoints: known.Endpoints, memberURLs: slices.Clone(known.MemberURLs)}
+	return &Tracker{read: read, clock: clock, state: state}
+}
+
 // tracked is what is known of an external cluster. Its slices are replaced and never changed.
 type tracked struct {
 	endpoints   []string
-	credentials credentials
+	credentials Credentials
 	history     history
 	memberURLs  []string
 	// usable are the URLs to read from, with the leader's last.
@@ -61,7 +76,7 @@ type tracked struct {
 	quota      int64
 }
 
-// outline changes whenever a reconcile has something to do.
+// outline changes whenever a cycle has something to do.
 func (s tracked) outline() string {
 	return fmt.Sprint(s.history.id, s.memberURLs, s.failure == nil, s.strangers, s.hasLeftEndpoints, s.isCorrupt)
 }
@@ -132,12 +147,12 @@ func (s tracked) withMembers(members, asked []response) tracked {
 	return s
 }
 
-func (t *tracker) get() tracked {
+func (t *Tracker) get() tracked {
 	return t.update(func(*tracked) {})
 }
 
 // update applies a change, and returns the result.
-func (t *tracker) update(change func(*tracked)) tracked {
+func (t *Tracker) update(change func(*tracked)) tracked {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	change(&t.state)
@@ -145,7 +160,7 @@ func (t *tracker) update(change func(*tracked)) tracked {
 }
 
 // survey applies new settings, and then asks every endpoint and every known member.
-func (t *tracker) survey(ctx context.Context, configure func(*tracked)) tracked {
+func (t *Tracker) survey(ctx context.Context, configure func(*tracked)) tracked {
 	t.surveying.Lock()
 	defer t.surveying.Unlock()
 	before := t.update(configure)
@@ -159,8 +174,8 @@ func (t *tracker) survey(ctx context.Context, configure func(*tracked)) tracked 
 	return t.update(func(s *tracked) { *s = s.after(all, before.history, string(uuid.NewUUID()), t.clock.Now()) })
 }
 
-// refresh asks only one member if nothing has changed. It reports whether a reconcile is needed.
-func (t *tracker) refresh(ctx context.Context) bool {
+// Refresh asks only one member if nothing has changed. It reports whether a cycle is needed.
+func (t *Tracker) Refresh(ctx context.Context) bool {
 	before := t.get()
 	if before.isComplete {
 		p, err := t.verify(ctx, before.history.id, before.usable[0])
@@ -172,7 +187,7 @@ func (t *tracker) refresh(ctx context.Context) bool {
 }
 
 // verify fails unless the member at a URL continues a history. It precedes every snapshot and every watch.
-func (t *tracker) verify(ctx context.Context, historyID, url string) (etcd.Progress, error) {
+func (t *Tracker) verify(ctx context.Context, historyID, url string) (etcd.Progress, error) {
 	before := t.get()
 	p, err := t.ask(ctx, before, url)
 	if err != nil {
@@ -188,7 +203,7 @@ func (t *tracker) verify(ctx context.Context, historyID, url string) (etcd.Progr
 	return p, err
 }
 
-func (t *tracker) ask(ctx context.Context, s tracked, url string) (etcd.Progress, error) {
+func (t *Tracker) ask(ctx context.Context, s tracked, url string) (etcd.Progress, error) {
 	o := s.options(url)
 	o.CallTimeout = progressTimeout
 	p, err := t.read(ctx, o)

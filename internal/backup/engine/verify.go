@@ -1,4 +1,4 @@
-package backup
+package engine
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -26,44 +27,51 @@ const (
 	suspectPrefix = "suspect-"
 )
 
-// verifier is the part of a reconcile that verifies the recorded changes.
+// verifier is the part of a cycle that verifies the recorded changes.
 type verifier struct {
-	*backupCycle
-	continuous *recordingCycle
-	summary    *summary
+	env          *Environment
+	settings     *Settings
+	source       Source
+	operator     Operator
+	out          *Outcome
+	status       *Status
+	contents     *contents
+	continuous   *continuous
+	report       func(context.Context) error
+	untilNewWork interruptible
 }
 
 // verifyChanges replays the changes between the last two snapshots once a day, and compares the result with the later one.
 func (c *verifier) verifyChanges(ctx context.Context) error {
-	r, status, now := c.recording, c.backup.BackupStatus(), c.Clock.Now()
-	if c.continuous.check == nil || c.backup.BackupSpec().Continuous == nil {
+	r, status, now := c.continuous.recording, c.status, c.env.Clock.Now()
+	if c.continuous.check == nil || c.settings.Continuous == nil {
 		return nil
 	}
 	isVerified := status.Continuous != nil && status.Continuous.Verified != nil && now.Sub(status.Continuous.Verified.Time) < verifyEvery
-	mustWait := r.state().isHeld() || now.Before(r.nextCheck) || c.subject.request() != nil
+	mustWait := r.state().isHeld() || now.Before(r.nextCheck) || c.operator.Request() != nil
 	if isVerified || mustWait {
 		return nil
 	}
-	if err := c.summary.status(ctx); err != nil { // The snapshot's result does not wait for the replay.
+	if err := c.report(ctx); err != nil { // The snapshot's result does not wait for the replay.
 		return err
 	}
 	r.nextCheck = now.Add(verifyRetry)
-	a, check := c.archive(), *c.continuous.check
+	a, check := c.contents.repository(), *c.continuous.check
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
 	err := c.untilNewWork(ctx, func(ctx context.Context) error {
-		share, done := snapshot.WithShare(ctx, poolOf(c.backup), c.backup.GetNamespace())
+		share, done := snapshot.WithShare(ctx, c.env.Pool, c.settings.Namespace)
 		defer done()
 		return a.Verify(share, check)
 	})
 	switch {
 	case err == nil:
-		status.Continuous.Verified = new(metav1.NewTime(c.Clock.Now()).Rfc3339Copy())
+		status.Continuous.Verified = new(metav1.NewTime(c.env.Clock.Now()).Rfc3339Copy())
 	case errors.Is(err, errNewWork):
-		r.nextCheck = c.Clock.Now().Add(verifyPause)
-		c.AgainWithin(soonest)
+		r.nextCheck = c.env.Clock.Now().Add(verifyPause)
+		c.out.AgainWithin(Soonest)
 	case errors.Is(err, changes.ErrBroken):
-		r.locked(func() { r.suspect = c.seen.Taken[0].Name })
+		r.locked(func() { r.suspect = c.contents.catalog.Taken[0].Name })
 		text := fmt.Sprintf("The changes between snapshots %s and %s failed their verification: %s", check.Base.Name, check.Against.Name, conditions.Sentence(err))
 		if err := c.setAside(ctx, a, check.Segments); err != nil {
 			text += " Do not restore to that period, which could not be removed: " + conditions.Sentence(err)
@@ -72,9 +80,9 @@ func (c *verifier) verifyChanges(ctx context.Context) error {
 		}
 		c.continuous.surveyChanges(ctx)
 		c.continuous.warnOfDamage("Verify", text)
-		c.AgainWithin(soonest)
+		c.out.AgainWithin(Soonest)
 	default:
-		c.log.Error(err, "could not verify the recorded changes")
+		c.env.Log.Error(err, "could not verify the recorded changes")
 		r.locked(func() { r.note = "The last attempt to verify the changes failed: " + conditions.Sentence(err) })
 	}
 	return nil
@@ -82,9 +90,9 @@ func (c *verifier) verifyChanges(ctx context.Context) error {
 
 // setAside renames the first segment of a replay, so that no restore can follow it, even one that has only the store.
 // The last segment also leads to later revisions, so it goes too if it is damaged.
-func (c *verifier) setAside(ctx context.Context, a changes.Archive, replay []changes.Segment) error {
-	if err := c.subject.available(ctx); err != nil {
-		return errRestoring
+func (c *verifier) setAside(ctx context.Context, a backup.Repository, replay []changes.Segment) error {
+	if err := c.out.fail(c.source.CheckAvailable(ctx)); err != nil {
+		return ErrRestoring
 	}
 	suspects := replay[:min(len(replay), 1)]
 	if len(replay) > 1 {
@@ -93,13 +101,13 @@ func (c *verifier) setAside(ctx context.Context, a changes.Archive, replay []cha
 		}
 	}
 	for _, s := range suspects {
-		object, _, err := c.store.Get(ctx, s.Name)
+		object, _, err := a.Store.Get(ctx, s.Name)
 		if err != nil {
 			return err
 		}
-		_, err = c.store.Put(ctx, suspectPrefix+strings.TrimPrefix(s.Name, "changes-"), object)
+		_, err = a.Store.Put(ctx, suspectPrefix+strings.TrimPrefix(s.Name, "changes-"), object)
 		if _ = object.Close(); err == nil { // It is only read.
-			err = c.store.Delete(ctx, s.Name)
+			err = a.Store.Delete(ctx, s.Name)
 		}
 		if err != nil { // The store may refuse deletions.
 			err = a.Withdraw(ctx, s)

@@ -1,0 +1,95 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/talos"
+)
+
+// Retrying ends the text of a problem that may pass.
+const Retrying = "Quorate retries automatically."
+
+// MaxLogged bounds an error in the log, in bytes. The store chooses part of its text.
+const MaxLogged = 2 << 10
+
+// storeFailures say how each kind of object store error is reported.
+var storeFailures = []struct {
+	kind                   error
+	reason, action, remedy string
+	stalls                 bool
+}{
+	{store.ErrSettings, v1alpha1.ReasonStoreUnusable, "use", "", true},
+	{store.ErrDenied, v1alpha1.ReasonStoreUnusable, "use", "Check the credentials (spec.objectStore.credentialsRef) and their permissions; ", true},
+	{store.ErrRefused, v1alpha1.ReasonStoreUnusable, "use", "Check spec.objectStore and the bucket's settings; ", true},
+	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "reach", "", false},
+}
+
+// IsStoreFailure reports whether the object store has caused an error.
+func IsStoreFailure(err error) bool {
+	for _, f := range storeFailures {
+		if errors.Is(err, f.kind) {
+			return true
+		}
+	}
+	return false
+}
+
+// diagnoseStore explains an error of the object store for the status, and logs the error itself.
+// It returns false for any other error. action completes "Cannot ... bucket", and may be empty.
+func (o *Outcome) diagnoseStore(action string, err error) (Problem, bool) {
+	for _, f := range storeFailures {
+		if !errors.Is(err, f.kind) {
+			continue
+		}
+		o.env.Log.Info("cannot use the object store", "store", o.store, "error", conditions.Cut(dial.Detail(err), MaxLogged))
+		return Problem{Reason: f.reason, Text: fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), o.store, CauseOf(err), f.remedy, Retrying), Stalls: f.stalls}, true
+	}
+	return Problem{}, false
+}
+
+// CauseOf returns a sentence about an error of the store, without the transport's details.
+func CauseOf(err error) string {
+	if text := store.Cause(err); text != "" {
+		err = errors.New(text)
+	}
+	return conditions.Sentence(err)
+}
+
+// diagnose explains an error for the status. It returns false for an error of the host.
+func (o *Outcome) diagnose(err error) (Problem, bool) {
+	if p, ok := errors.AsType[Problem](err); ok {
+		return p, true
+	}
+	if t, ok := o.diagnoseStore("", err); ok {
+		return t, true
+	}
+	for _, known := range snapshotFailures {
+		if errors.Is(err, known.is) {
+			return Problem{Reason: known.reason, Text: known.begins + conditions.Sentence(err) + known.remedy, Stalls: known.stalls}, true
+		}
+	}
+	return Problem{}, false
+}
+
+var snapshotFailures = []struct {
+	is             error
+	reason         string
+	begins, remedy string
+	stalls         bool
+}{
+	{talos.ErrBundle, v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: ", "", true},
+	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "Cannot encrypt snapshots: ", "", true},
+	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot failed verification and is not listed: ", " Quorate will take another snapshot.", false},
+	{ErrNoControlPlane, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: ", "", true},
+}
+
+// ErrNoControlPlane means that a Talos cluster has no member to take a snapshot of.
+var ErrNoControlPlane = errors.New(
+	"every control plane TalosMachine is missing, unapproved or being deleted; set spec.approved on at least one")

@@ -1,0 +1,144 @@
+// Package external is the source of a backup for an etcd that is known only by its endpoints. It follows the
+// members, and notices when the cluster is restored, emptied or replaced.
+package external
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/login"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+)
+
+// maxNamed is how many URLs a message names.
+const maxNamed = 5
+
+// Source is the cluster as one survey has found it. Later changes are left to the next cycle. It is an engine.Source.
+type Source struct {
+	tracker *Tracker
+	cluster tracked
+}
+
+// Source returns the cluster as it was last seen.
+func (t *Tracker) Source() Source { return Source{t, t.get()} }
+
+// Survey applies the settings, and asks every endpoint and every known member.
+func (t *Tracker) Survey(ctx context.Context, endpoints []string, access Credentials) Source {
+	return Source{t, t.survey(ctx, func(s *tracked) {
+		if !slices.Equal(s.endpoints, endpoints) { // The user may mean another cluster, while the previous one still runs.
+			s.memberURLs, s.usable = nil, endpoints
+		}
+		s.endpoints, s.credentials = endpoints, access
+	})}
+}
+
+// MemberURLs returns the client URLs that the voters advertise.
+func (c Source) MemberURLs() []string { return slices.Clone(c.cluster.memberURLs) }
+
+// Since returns when the current history was first seen.
+func (c Source) Since() time.Time { return c.cluster.history.Since }
+
+// emptiedFactor allows for the keys that clients write again at once after all were deleted.
+const emptiedFactor = 10
+
+// CheckAvailable implements engine.Source.
+func (c Source) CheckAvailable(context.Context) error {
+	switch failure := c.cluster.failure; {
+	case login.IsDenied(failure):
+		return engine.AccessDenied
+	case failure != nil:
+		remedy := " Check that etcd has a quorum, that the manager can reach spec.endpoints, and that the certificates are valid. " + engine.Retrying
+		if errors.Is(failure, errReplaced) || errors.Is(failure, errTwoClusters) {
+			remedy = " Set spec.endpoints to the members of the cluster to back up."
+		}
+		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable, Text: "No member can be used: " + conditions.Cut(conditions.Sentence(failure), engine.MaxLogged) + remedy}
+	case c.cluster.isCorrupt:
+		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable, Text: "etcd has the CORRUPT alarm, so a member's data may be wrong. " +
+			"No snapshots are taken or deleted until you have replaced that member and run etcdctl alarm disarm.", Stalls: true}
+	}
+	return nil
+}
+
+// Members implements engine.Source.
+func (c Source) Members(_ context.Context, meta *snapshot.Meta) (all []stored.Source, _ error) {
+	h := c.cluster.history
+	meta.EtcdUID, meta.External = h.id, &h.External
+	for _, url := range c.cluster.usable {
+		o := c.cluster.options(url)
+		o.ClusterID = h.clusterID
+		source := stored.MemberAt(url, o)
+		standing := source.Standing
+		source.Standing = func(ctx context.Context) (stored.Standing, error) { // It is called before and after the transfer.
+			if _, err := c.tracker.verify(ctx, h.id, url); err != nil {
+				return stored.Standing{}, err
+			}
+			return standing(ctx)
+		}
+		all = append(all, source)
+	}
+	return all, nil
+}
+
+// Pinned returns the snapshots of earlier histories, and those from before nearly all keys were deleted.
+func (c Source) Pinned(_ context.Context, catalog *backup.Catalog) (map[string]bool, error) {
+	names := map[string]bool{}
+	for _, e := range catalog.Taken {
+		names[e.Name] = e.EtcdUID != c.cluster.history.id || e.Keys > emptiedFactor*catalog.Taken[0].Keys
+	}
+	return names, nil
+}
+
+// Cluster implements engine.Source.
+func (c Source) Cluster() (engine.Cluster, bool) {
+	h, t := c.cluster.history, c.tracker
+	if h.id == "" {
+		return engine.Cluster{}, false
+	}
+	w := engine.Cluster{
+		Source: changes.Source{EtcdUID: h.id, EtcdClusterID: string(etcd.FormatID(h.clusterID))}, Identity: h.id, IsExternal: true,
+		Quota: max(engine.DefaultQuota, c.cluster.quota), Mismatch: c.cluster.corruptAt.Truncate(time.Second),
+	}
+	w.OnReplaced = func() {
+		t.update(func(s *tracked) { s.history.isContradicted = s.history.isContradicted || s.history.id == h.id })
+	}
+	w.Members = func(context.Context) (all []recorder.Source, _ error) {
+		cluster := t.get()
+		for _, url := range cluster.usable {
+			all = append(all, recorder.Source{Name: url, Connect: func(ctx context.Context) (recorder.Member, error) {
+				if _, err := t.verify(ctx, h.id, url); err != nil {
+					return nil, err
+				}
+				return recorder.MemberAt(url, cluster.options(url)).Connect(ctx)
+			}})
+		}
+		return all, nil
+	}
+	return w, true
+}
+
+// IsTargeted is false, because no operation restores an external cluster.
+func (Source) IsTargeted(context.Context) (bool, error) { return false, nil }
+
+// OutdatedText explains why the endpoints need an update, or returns "".
+func (c Source) OutdatedText() string {
+	s := c.cluster
+	remedy := " Set spec.endpoints to the current members, which advertise " + conditions.List(s.memberURLs, maxNamed) + "."
+	switch {
+	case s.failure != nil: // Ready reports it.
+	case len(s.strangers) > 0:
+		return "Another cluster, or a member that has lost data, responds at " + conditions.List(s.strangers, maxNamed) + ", and is not backed up." + remedy
+	case s.hasLeftEndpoints:
+		return "No member responds at spec.endpoints. Backups continue, but would stop after a restore." + remedy
+	}
+	return ""
+}
