@@ -72,7 +72,7 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 // snapshot never expire, because they may be all that is left of a cluster.
 func (x *Index) Retain(cutoff time.Time) Retention {
 	r := Retention{expiredBefore: x.abandoned(cutoff), Needed: map[string]bool{}}
-	if n := x.newestUnsuperseded(); n != nil && n.until.Before(cutoff) {
+	if n := x.oldestUnsuperseded(); n != nil && n.until.Before(cutoff) {
 		cutoff = n.until
 	}
 	keepFrom, firsts := len(x.nodes), map[*node]*candidate{}
@@ -151,16 +151,30 @@ func (x *Index) abandoned(cutoff time.Time) map[string]time.Time {
 	return expiredBefore
 }
 
-// newestUnsuperseded returns the newest segment, unless a snapshot has its state or a later one.
-func (x *Index) newestUnsuperseded() *node {
-	if len(x.nodes) == 0 {
-		return nil
+// oldestUnsuperseded returns the oldest end of a chain whose state no snapshot has reached, or nil. The newest segment
+// is not enough: it may follow a gap and have no base, or be the last upload of a former leader.
+func (x *Index) oldestUnsuperseded() *node {
+	isContinued := make([]bool, len(x.nodes))
+	for _, n := range x.nodes {
+		if n.parent != nil {
+			isContinued[n.parent.position] = true
+		}
 	}
-	n := x.nodes[len(x.nodes)-1]
-	if slices.ContainsFunc(x.snapshots, func(s *candidate) bool { return s.supersedes(n) }) {
-		return nil
+	for i, n := range x.nodes {
+		if !isContinued[i] && (i == len(x.nodes)-1 || n.firstBase() != nil) && !x.isSuperseded(n) {
+			return n
+		}
 	}
-	return n
+	return nil
+}
+
+func (x *Index) isSuperseded(n *node) bool {
+	for _, s := range slices.Backward(x.snapshots) {
+		if s.supersedes(n) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *candidate) supersedes(n *node) bool {
