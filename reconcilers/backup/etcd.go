@@ -160,7 +160,7 @@ func (c *etcdSubject) Pinned(ctx context.Context, catalog *backup.Catalog) (map[
 	for _, op := range all.Items {
 		if r := op.Spec.Restore; r != nil && r.BackupRef.Name == c.object.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[string(r.Snapshot)] = true
-			if resolved := op.Status.ResolvedTarget; resolved != nil && !op.Ended() {
+			if resolved := op.Status.ResolvedTarget; resolved != nil {
 				names[string(resolved.BaseSnapshot)], names[string(resolved.Snapshot)] = true, true
 			}
 		}

@@ -66,7 +66,7 @@ func TestRestorePinsItsSnapshotUntilItIsCompleted(t *testing.T) {
 		v1alpha1.PhasePending:   all,
 		v1alpha1.PhaseRunning:   all,
 		v1alpha1.PhaseHeld:      all,
-		v1alpha1.PhasePaused:    {"named": true},
+		v1alpha1.PhasePaused:    all,
 		v1alpha1.PhaseCompleted: {},
 	} {
 		op := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Name: "rewind"}}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -140,5 +142,22 @@ func TestUndoWithoutQuorum(t *testing.T) {
 	w.lists(one, noon)
 	if got := w.backup().Status.Snapshots; !got[0].WithoutQuorum || got[1].WithoutQuorum {
 		t.Errorf("listed are %+v, want the first alone without a quorum", got)
+	}
+}
+
+func TestMemberWithTheWrongVotersIsTheLastResort(t *testing.T) {
+	w := newWorld(t)
+	for i, want := range []string{"cp-2", "cp-3", "cp-1"} {
+		m := &v1alpha1.TalosMachine{}
+		must(t, w.api.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: fmt.Sprint("cp-", i+1)}, m))
+		m.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionWrongVoters, Status: metav1.ConditionTrue}}
+		must(t, w.api.Update(t.Context(), m))
+		w.asked = nil
+		w.after(time.Hour)
+		watched, err := w.r.talosMembers(t.Context(), client.ObjectKeyFromObject(w.cluster()))
+		must(t, err)
+		if !slices.Equal(w.asked, []string{want}) || watched[0].Name != "TalosMachine "+want {
+			t.Errorf("with %d such members, the snapshot is of %v and the recording of %s, want %s", i+1, w.asked, watched[0].Name, want)
+		}
 	}
 }

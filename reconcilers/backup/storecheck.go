@@ -61,6 +61,10 @@ type storeChecker struct {
 }
 
 func (c *storeChecker) check(ctx context.Context) error {
+	if c.out.Catalog == nil {
+		c.withdrawResult()
+		return nil
+	}
 	checker, isRemote := c.store.(store.Checker)
 	if !isRemote || !c.mayCheck() || kindOf(c.backup) == externalKind { // The command save only reads.
 		return nil
@@ -94,11 +98,19 @@ func (c *storeChecker) check(ctx context.Context) error {
 	return nil
 }
 
+// withdrawResult is for a store that could not be read. Only an outage of the checked store leaves the result as it is.
+func (c *storeChecker) withdrawResult() {
+	result, problem := c.Condition(v1alpha1.ConditionRestoreReady), c.out.Problem
+	if result == nil || problem == nil {
+		return
+	}
+	if problem.Reason != v1alpha1.ReasonStoreUnreachable || result.ObservedGeneration != c.backup.GetGeneration() {
+		c.SetConditionStatus(result.Type, metav1.ConditionUnknown, problem.Reason, "Cannot check what a restore needs. "+problem.Text)
+	}
+}
+
 // mayCheck is false while the store fails anyway, and during a restore.
 func (c *storeChecker) mayCheck() bool {
-	if c.out.Catalog == nil {
-		return false
-	}
 	return c.out.Problem == nil || !slices.Contains([]string{v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable}, c.out.Problem.Reason)
 }
 

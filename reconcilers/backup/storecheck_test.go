@@ -98,3 +98,22 @@ func TestSignedLinksAreCheckedRegularly(t *testing.T) {
 		after(time.Minute, "True ObjectStoreChecked", 0)
 	})
 }
+
+func TestRestoreIsNotReadyWithoutAUsableStore(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		w.r.Etcds = etcdsWithLinks{w}
+		after := func(failure error, generation int64, want string) {
+			t.Helper()
+			b := w.get()
+			b.Generation, w.broken["list"] = generation, failure
+			must(t, w.api.Update(t.Context(), b))
+			w.run()
+			wantRestoreReady(t, w.get(), want)
+		}
+		after(nil, 1, "True ObjectStoreChecked")
+		after(store.ErrUnreachable, 1, "True ObjectStoreChecked")
+		after(store.ErrUnreachable, 2, "Unknown ObjectStoreUnreachable")
+		after(nil, 2, "True ObjectStoreChecked")
+		after(store.ErrSettings, 2, "Unknown "+v1alpha1.ReasonStoreUnusable)
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -98,7 +99,11 @@ func (c *talosSubject) CheckAvailable(ctx context.Context) error {
 // Members implements engine.Source.
 func (c *talosSubject) Members(_ context.Context, meta *snapshot.Meta) (out []stored.Source, _ error) {
 	meta.TalosClusterID, meta.EtcdClusterID, meta.Authorities = c.bundle.ClusterID(), string(c.cluster.Status.ClusterID), c.keys.Authorities
-	for _, m := range staying(c.machines) {
+	machines, doubtful := splitByVoters(c.machines)
+	if meta.Kind() == snapshot.KindSafety { // Doubtful data is better than none to undo a restore with.
+		machines = append(machines, doubtful...)
+	}
+	for _, m := range machines {
 		out = append(out, stored.Source{
 			Name: "TalosMachine " + m.Name,
 			Open: func(ctx context.Context) (io.ReadCloser, error) { return c.reconciler.Source(ctx, c.bundle, &m) },
@@ -114,11 +119,22 @@ func (c *talosSubject) Members(_ context.Context, meta *snapshot.Meta) (out []st
 	return out, nil
 }
 
-// staying returns the control planes that stay.
-func staying(machines []v1alpha1.TalosMachine) []v1alpha1.TalosMachine {
-	return slices.DeleteFunc(slices.Clone(machines), func(m v1alpha1.TalosMachine) bool {
-		return !controlplane.Approved(&m) || !m.DeletionTimestamp.IsZero()
-	})
+// splitByVoters returns the control planes that stay. A member with the wrong voters can pass for a quorum while its
+// data differs from the cluster's, so it is doubtful. If all are, all are usable: the remedy is a backup and a restore.
+func splitByVoters(machines []v1alpha1.TalosMachine) (usable, doubtful []v1alpha1.TalosMachine) {
+	for _, m := range machines {
+		switch {
+		case !controlplane.Approved(&m) || !m.DeletionTimestamp.IsZero():
+		case meta.IsStatusConditionTrue(m.Status.Conditions, v1alpha1.ConditionWrongVoters):
+			doubtful = append(doubtful, m)
+		default:
+			usable = append(usable, m)
+		}
+	}
+	if len(usable) == 0 {
+		return doubtful, nil
+	}
+	return usable, doubtful
 }
 
 // Pinned returns the snapshots that operations of the cluster name which are not at their
@@ -146,9 +162,15 @@ func (c *talosSubject) Cluster() (engine.Cluster, bool) {
 		return engine.Cluster{}, false
 	}
 	r, cluster, key := c.reconciler, c.cluster, c.keys.Key
+	identity, mismatch := string(cluster.UID), time.Time{}
+	_, doubtful := splitByVoters(c.machines)
+	for _, m := range doubtful { // The recording and its base may be of such a member.
+		identity += " " + m.Name
+		mismatch = backup.Later(mismatch, meta.FindStatusCondition(m.Status.Conditions, v1alpha1.ConditionWrongVoters).LastTransitionTime.Time)
+	}
 	var known []recorder.Source
 	return engine.Cluster{
-		Source: changes.Source{EtcdClusterID: string(cluster.Status.ClusterID)}, Identity: string(cluster.UID),
+		Source: changes.Source{EtcdClusterID: string(cluster.Status.ClusterID)}, Identity: identity, Mismatch: mismatch,
 		Quota: engine.DefaultQuota, ForbidsDeletions: c.markerDoubt != nil,
 		Members: func(ctx context.Context) ([]recorder.Source, error) {
 			found, err := r.talosMembers(ctx, client.ObjectKeyFromObject(cluster))
@@ -190,7 +212,8 @@ func (r *Reconciler) talosMembers(ctx context.Context, name client.ObjectKey) (a
 		return nil, err
 	}
 	machines, err := r.Plane.Machines(ctx, name.Namespace, name.Name)
-	for _, m := range staying(machines) {
+	machines, _ = splitByVoters(machines)
+	for _, m := range machines {
 		o := controlplane.MemberOptions(bundle, &m)
 		o.ClusterID = id
 		all = append(all, r.member("TalosMachine "+m.Name, o))

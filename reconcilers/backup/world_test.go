@@ -349,3 +349,8 @@ func (w *world) put(name, content string) {
 		w.t.Fatal(err)
 	}
 }
+
+func (w *world) after(d time.Duration) {
+	w.clock.SetTime(w.clock.Now().Add(d))
+	w.reconcile()
+}
