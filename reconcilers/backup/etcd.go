@@ -221,6 +221,9 @@ func (c *etcdSubject) Cluster() (engine.Cluster, bool) {
 		Identity: recordedAs(e), MaxResponse: maxResponseOf(e), Quota: engine.DefaultQuota, IsDisputed: e.Status.Repair.DataDisputed,
 		Mismatch: e.Status.Repair.LastMismatch.Time, IsOverwritten: !e.Status.Repair.OverwrittenDispute.IsZero(),
 	}
+	if lineage := e.Status.Lineage; lineage != nil {
+		w.LastRestore.Revision = lineage.Revision
+	}
 	if quota := e.Status.Space.Quota; quota != nil {
 		w.Quota = quota.Value()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // A restore of a control plane brings back a status that lists a snapshot which the window has left since.
@@ -91,4 +92,39 @@ func TestNextManagerReportsAGapThatIsStillOpen(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTalosRestoreIsFollowedByOneAdditionalSnapshot(t *testing.T) {
+	for name, clockAhead := range map[string]time.Duration{"live": 0, "offline, with a clock that is ahead": time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 2 })
+			w.after(30 * time.Minute)
+			w.after(time.Hour)
+			w.after(time.Minute)
+			cluster := w.cluster()
+			cluster.Status.RestoreEpoch = w.clock.Now().Add(clockAhead).UnixMilli()
+			must(t, w.api.Update(t.Context(), cluster))
+			w.revision += snapshot.RevisionBump
+			w.after(time.Minute)
+			w.after(time.Minute)
+			w.lists("etcd-20300102T130200Z.snapshot.age", one, noon)
+		})
+	}
+}
+
+func TestDefaultAfterAnEtcdsRestoreIsNotTheRejectedData(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		w.head.Add(snapshot.RevisionBump)
+		w.etcd.Status.Lineage = &v1alpha1.Lineage{Revision: w.head.Load()}
+		must(w.t, w.api.Update(w.t.Context(), w.etcd))
+		for range 2 {
+			w.write(time.Minute)
+			w.newManager()
+			w.run()
+			w.lists("1000000102 100")
+		}
+		if chosen, _ := stored.DefaultSnapshot(w.get().Status.Snapshots); !chosen.Additional {
+			w.t.Errorf("the default is %+v", chosen)
+		}
+	})
 }

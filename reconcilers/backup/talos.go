@@ -171,7 +171,7 @@ func (c *talosSubject) Cluster() (engine.Cluster, bool) {
 	var known []recorder.Source
 	return engine.Cluster{
 		Source: changes.Source{EtcdClusterID: string(cluster.Status.ClusterID)}, Identity: identity, Mismatch: mismatch,
-		Quota: engine.DefaultQuota, ForbidsDeletions: c.markerDoubt != nil,
+		Quota: engine.DefaultQuota, ForbidsDeletions: c.markerDoubt != nil, LastRestore: backup.Restore{Began: cluster.Status.RestoreEpoch},
 		Members: func(ctx context.Context) ([]recorder.Source, error) {
 			found, err := r.talosMembers(ctx, client.ObjectKeyFromObject(cluster))
 			if err == nil {

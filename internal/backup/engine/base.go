@@ -36,6 +36,8 @@ const (
 	replayTooLong
 	// historyUnsaved is for an external cluster that is not recorded. Only a snapshot stores its history.
 	historyUnsaved
+	// restoreUnsaved is for any backup. Until this snapshot, the default of a restore is the data that was rejected.
+	restoreUnsaved
 )
 
 // isUrgent reports whether a restore would succeed with wrong users or leases until the snapshot is taken.
@@ -56,6 +58,7 @@ func (n baseNeed) String() string {
 		replayTooLarge:        "the changes are large for the quota",
 		replayTooLong:         "many segments follow the last snapshot",
 		historyUnsaved:        "the cluster is new, or was replaced",
+		restoreUnsaved:        "the cluster was restored",
 	}[n]
 }
 

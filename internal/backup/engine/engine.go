@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 )
 
@@ -33,6 +34,9 @@ type memory struct {
 	unlisted []v1alpha1.Snapshot
 	// isStoreUnread is set if the store could not be read since the settings changed.
 	isStoreUnread bool
+	// lastTaken is the last snapshot of this engine, or nil, and restoreAtLastTaken was Cluster.LastRestore at that time.
+	lastTaken          *snapshot.Meta
+	restoreAtLastTaken backup.Restore
 	// history is the ID of the external cluster's history that the last cycle has seen.
 	history string
 }

@@ -119,6 +119,7 @@ type Cluster struct {
 	Quota      int64
 	// IsDisputed is set while the members have different data, and IsOverwritten until a user acknowledges that one version was lost.
 	IsDisputed, IsOverwritten bool
+	LastRestore               backup.Restore
 	// Mismatch is when a member was last found with wrong data.
 	Mismatch time.Time
 	// ForbidsDeletions is set if the last CheckAvailable has found a restore's marker that cannot be verified.

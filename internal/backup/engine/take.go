@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -57,20 +58,12 @@ func (c *taker) decide(context.Context) error {
 	if request := c.settings.Request; request != c.status.ObservedBackupRequest {
 		d.request, d.retries = request, c.memory.retries
 	}
+	d.base, d.baseAt = c.additionalSnapshot(cluster, now)
 	if r := c.continuous.recording; r != nil {
-		state := r.state()
-		d.base = state.needsSnapshot()
-		if d.base != noBaseNeeded {
-			// A snapshot's time has to show that it follows a mismatch.
-			d.baseAt = backup.Later(nextBase(d.base, c.contents.catalog.Past(now), now), state.mismatch.Add(time.Second))
-		}
 		r.locked(func() {
 			r.baseAt = backup.Later(d.baseAt, d.failures.Until())
 			r.isBaseWithheld = d.withholdsBase()
 		})
-	}
-	if c.contents.catalog.LacksCurrent() && cluster.IsExternal && c.settings.Continuous == nil {
-		d.base, d.baseAt = historyUnsaved, nextBase(historyUnsaved, c.contents.catalog.Past(now), now)
 	}
 	c.due = nextSnapshot(d, now)
 	c.out.IsRequested = c.due.request != ""
@@ -78,6 +71,28 @@ func (c *taker) decide(context.Context) error {
 		c.out.AgainWithin(Soonest) // Only a snapshot of a later second answers the request.
 	}
 	return nil
+}
+
+// additionalSnapshot returns why a snapshot is needed that displaces no other, and when it may be taken.
+func (c *taker) additionalSnapshot(cluster Cluster, now time.Time) (baseNeed, time.Time) {
+	catalog, state := c.contents.catalog, cmp.Or(c.continuous.recording, &recording{}).state()
+	need := state.needsSnapshot()
+	if cluster.IsExternal && c.settings.Continuous == nil && catalog.LacksCurrent() {
+		need = historyUnsaved
+	}
+	// A snapshot's time has to show that it follows a mismatch.
+	earliest := state.mismatch.Add(time.Second)
+	// The memory ends the demand even if the restore's clock was ahead.
+	if cluster.LastRestore != c.memory.restoreAtLastTaken && catalog.LacksSnapshotAfter(cluster.LastRestore, now) {
+		// A snapshot from before the watch could not be the recording's base.
+		if need != noBaseNeeded || c.settings.Continuous == nil || !state.isStarting(now) {
+			return cmp.Or(need, restoreUnsaved), earliest
+		}
+	}
+	if need == noBaseNeeded {
+		return need, time.Time{}
+	}
+	return need, backup.Later(nextBase(need, catalog.Past(now), now), earliest)
 }
 
 // snapshot takes the snapshot that is due. It announces that first, because it may take minutes.
@@ -160,6 +175,9 @@ func (c *taker) progressWriter(ctx context.Context) (report func(progress.Report
 // saveResult saves the status at once, so that no later failure makes the snapshot due again.
 func (c *taker) saveResult(ctx context.Context, meta snapshot.Meta) error {
 	c.out.Taken = meta.Name
+	if cluster, _ := c.source.Cluster(); meta.Kind().MayBeDefault() {
+		c.memory.lastTaken, c.memory.restoreAtLastTaken = &meta, cluster.LastRestore
+	}
 	c.contents.catalog.Add(backup.Entry{Meta: meta})
 	c.contents.updateStatus()
 	if c.due.request != "" {
