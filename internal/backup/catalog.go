@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -33,8 +34,15 @@ type Catalog struct {
 	// deleted while RecordsErr says why one cannot be read.
 	Records    []changes.Parts
 	RecordsErr error
-	// Current is the cluster that is backed up now. It is zero if that is unknown.
+	// OmittedBefore is set if the store has too many snapshots to list. Those with an earlier name are in no field.
+	OmittedBefore string
+
+	// From sets the fields below. Current is the cluster that is backed up now, or zero if that is unknown.
 	Current changes.Source
+	// Concurrent are the snapshots of clusters that have run beside the current one, newest first.
+	Concurrent []Entry
+	// concurrent has their timelines, and spared further ones of which nothing is deleted.
+	concurrent, spared map[changes.Timeline]bool
 }
 
 // Entry is a complete snapshot.
@@ -43,6 +51,9 @@ type Entry struct {
 	// MetaObject has the metadata. MetaSum is its SHA-256, if it is not signed.
 	MetaObject store.Info
 	MetaSum    string
+	// KeptUntil is set by NotePutBack.
+	KeptUntil    time.Time
+	isConcurrent bool
 }
 
 // isAdditional reports whether a snapshot stays only for as long as recorded changes need it.
@@ -61,6 +72,16 @@ type Untrusted struct {
 
 func newestFirst(a, b Entry) int { return strings.Compare(b.Name, a.Name) }
 
+// search returns the position of a name in entries that are sorted newest first.
+func search(entries []Entry, name string) (int, bool) {
+	return slices.BinarySearchFunc(entries, name, func(e Entry, name string) int { return cmp.Compare(name, e.Name) })
+}
+
+func has(entries []Entry, name string) bool {
+	_, found := search(entries, name)
+	return found
+}
+
 // Add lists a snapshot that was just taken.
 func (c *Catalog) Add(e Entry) {
 	c.Taken = append(c.Taken, e)
@@ -76,6 +97,8 @@ func (c Catalog) Others() []Entry {
 			out = append(out, e)
 		}
 	}
+	// A copy must not keep imports out of the status.
+	out = append(out, c.Concurrent[:min(len(c.Concurrent), max(0, MaxListed-len(out)))]...)
 	slices.SortFunc(out, newestFirst)
 	return out
 }
@@ -129,7 +152,7 @@ func (c Catalog) IsCrowded(now time.Time) bool {
 func (c Catalog) HasName(name string) bool {
 	return slices.Contains(c.Foreign, name) ||
 		slices.ContainsFunc(c.Untrusted, func(u Untrusted) bool { return u.Name == name }) ||
-		slices.ContainsFunc(slices.Concat(c.Taken, c.NotTaken), func(e Entry) bool { return e.Name == name }) ||
+		has(c.Taken, name) || has(c.NotTaken, name) || has(c.Concurrent, name) ||
 		slices.ContainsFunc(c.Incomplete, func(o store.Info) bool { return o.Name == name })
 }
 

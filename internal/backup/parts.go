@@ -47,10 +47,13 @@ type SpentPart struct {
 // happen may be the cluster's last snapshot, and stays until there is a later one.
 func (c Catalog) SpentParts(unmerged []changes.Parts) (out []SpentPart) {
 	for i, e := range slices.Backward(c.Taken) {
+		if !c.isPart(e) {
+			continue
+		}
 		later := slices.IndexFunc(c.Taken[:i], func(l Entry) bool {
 			return !l.InParts && !c.isPart(l) && l.Fresh() && !l.DataDisputed && l.EtcdClusterID == e.EtcdClusterID && l.Revision >= e.Revision
 		})
-		if c.isPart(e) && later >= 0 && !needs(unmerged, e.Name) {
+		if later >= 0 && !needs(unmerged, e.Name) {
 			out = append(out, SpentPart{e, max(c.Taken[later].Revision, 1)})
 		}
 	}

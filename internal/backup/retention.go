@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -42,10 +43,43 @@ func (c Catalog) PlanPrune(policy Policy, holds Holds, now time.Time) PrunePlan 
 	}
 	snapshots := append(c.surplus(int(policy.Retention), policy.Keep, now), c.expired(now)...)
 	snapshots = slices.DeleteFunc(snapshots, func(e Entry) bool {
-		return holds.Pinned[e.Name] || holds.Bases[e.Name] || e.isAdditional() && e.Time.After(holds.Cutoff)
+		return c.IsProtected(e) || holds.Pinned[e.Name] || holds.Bases[e.Name] || e.isAdditional() && e.Time.After(holds.Cutoff)
 	})
 	slices.SortFunc(snapshots, func(a, b Entry) int { return newestFirst(b, a) })
 	return PrunePlan{Snapshots: snapshots, Leftovers: c.leftovers(now)}
+}
+
+// Index arranges a listing of segments with the catalog's snapshots. It leaves out concurrent clusters.
+func (c Catalog) Index(owner changes.Owner, l changes.Listing, recorded changes.Recorded) *changes.Index {
+	if len(c.Concurrent) > 0 {
+		l.Segments = slices.DeleteFunc(slices.Clone(l.Segments), func(s changes.Segment) bool { return c.concurrent[s.Timeline()] })
+	}
+	l.Snapshots = make([]snapshot.Meta, 0, len(c.Taken))
+	for _, e := range c.Taken {
+		if !e.InParts {
+			l.Snapshots = append(l.Snapshots, e.Meta)
+		}
+	}
+	return changes.NewIndex(owner, l, recorded)
+}
+
+// PlanExpiry decides which segments of an Index may be deleted, and which snapshots the others need.
+func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) changes.Retention {
+	cutoff := c.Cutoff(policy, now)
+	for _, e := range c.Taken {
+		if !e.KeptUntil.IsZero() && e.Time.Before(cutoff) { // The later changes may have come back with it.
+			cutoff = e.Time
+		}
+	}
+	r := x.Retain(cutoff)
+	if c.OmittedBefore != "" { // An omitted snapshot may be the base of any segment.
+		r = changes.Retention{Needed: r.Needed}
+	}
+	r.Keep(c.Records...)
+	r.IsSpared = func(s changes.Segment, written time.Time) bool {
+		return c.concurrent[s.Timeline()] || c.spared[s.Timeline()] || keptAfterUpload(s.Until, written, now).After(now)
+	}
+	return r
 }
 
 // surplus returns the snapshots beyond retention and keep. It never returns the newest verified one, the newest one

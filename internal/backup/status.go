@@ -1,9 +1,10 @@
 package backup
 
 import (
-	"cmp"
 	"slices"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -12,6 +13,9 @@ import (
 
 // MaxListed is how many snapshots the API allows in each list of a status.
 const MaxListed = 500
+
+// maxUnlisted bounds the memory for the further snapshots whose loss is noticed.
+const maxUnlisted = 2_000
 
 // StatusSnapshots is status.snapshots. Imported and derived snapshots are not marked in it but left out, because older
 // CRDs would drop a mark, and older releases and users' rules would not read it.
@@ -24,9 +28,12 @@ func (c Catalog) listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot
 	for _, e := range entries[:min(len(entries), MaxListed)] {
 		s := stored.Listed(e.Meta)
 		s.MetadataSum = e.MetaSum
-		s.OfEarlierEtcd = e.Kind().IsTaken() && c.Current.EtcdUID != "" && e.EtcdUID != c.Current.EtcdUID
+		s.OfEarlierEtcd, s.Concurrent = c.isOfEarlierEtcd(e), e.isConcurrent
+		if !e.KeptUntil.IsZero() {
+			s.KeptUntil = new(metav1.NewTime(e.KeptUntil))
+		}
 		// The catalog knows more than the metadata: a record can make a snapshot a first part.
-		s.Imported, s.FirstPart = notTaken && s.Imported, notTaken && e.Kind().IsTaken()
+		s.Imported, s.FirstPart = notTaken && s.Imported, notTaken && c.isPart(e)
 		out = append(out, s)
 	}
 	return out
@@ -47,10 +54,19 @@ func (c Catalog) FitStatus(policy Policy, now time.Time) (_ Catalog, unlisted []
 	}
 	surplus, lastOfDay := c.surplus(int(policy.Retention), policy.Keep, now), keptByAge(c.Taken, v1alpha1.KeepPolicy{Daily: MaxListed})
 	omitted := map[string]bool{}
-	for _, isLastOfDay := range []bool{false, true} { // Each day keeps a snapshot for as long as there is room.
+	// Each day keeps a snapshot for as long as there is room, and those that were put back go last.
+	for _, mayOmit := range []func(Entry) bool{
+		func(e Entry) bool { return !lastOfDay[e.Name] && e.KeptUntil.IsZero() },
+		func(e Entry) bool { return e.KeptUntil.IsZero() },
+		func(e Entry) bool { return !lastOfDay[e.Name] },
+		func(Entry) bool { return true },
+	} {
 		for _, e := range slices.Backward(surplus) {
-			if len(c.Taken)-len(omitted) > MaxListed && !protected[e.Name] && lastOfDay[e.Name] == isLastOfDay {
-				omitted[e.Name] = true
+			if len(c.Taken)-len(omitted) <= MaxListed || protected[e.Name] || omitted[e.Name] || !mayOmit(e) {
+				continue
+			}
+			omitted[e.Name] = true
+			if len(unlisted) < maxUnlisted {
 				unlisted = append(unlisted, c.listOf([]Entry{e}, false)...)
 			}
 		}
@@ -64,7 +80,8 @@ func (c Catalog) FitStatus(policy Policy, now time.Time) (_ Catalog, unlisted []
 func (c Catalog) Vanished(listed []v1alpha1.Snapshot, policy Policy, now time.Time) (names []string) {
 	rule := policy.Lifecycle()
 	for _, s := range listed {
-		newer, found := slices.BinarySearchFunc(c.Taken, s.Name, func(e Entry, name string) int { return cmp.Compare(name, e.Name) })
+		newer, found := search(c.Taken, s.Name)
+		found = found || has(c.Concurrent, s.Name) || s.Name < c.OmittedBefore
 		if found || slices.ContainsFunc(c.Untrusted, func(u Untrusted) bool { return u.Name == s.Name }) {
 			continue
 		}

@@ -25,6 +25,7 @@ func (c *summary) reportAlterations() {
 	all := &c.backup.BackupStatus().Conditions
 	if c.out.Catalog != nil {
 		setChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.out.Catalog.Untrusted, kindOf(c.backup)))
+		setWarning(c, v1alpha1.ConditionConcurrentHistory, v1alpha1.ReasonChangedInStore, copyText(c.out.Catalog.ActiveCopy(c.clock.Now())))
 	}
 	if len(c.out.Vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
@@ -32,6 +33,15 @@ func (c *summary) reportAlterations() {
 	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil && c.clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished)
 	}
+}
+
+func copyText(newest *backup.Entry) string {
+	if newest == nil {
+		return ""
+	}
+	return fmt.Sprintf("Another cluster with this backup's name and keys has written into the same prefix, most recently snapshot %s. "+
+		"One of the two may be a restored copy of the other. Quorate neither counts nor deletes the other cluster's snapshots. "+
+		"In the copy, delete the backup or give it another prefix.", newest.Name)
 }
 
 func markerText(doubt error) string {

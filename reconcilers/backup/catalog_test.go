@@ -2,9 +2,16 @@ package backup
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -39,9 +46,9 @@ func TestWhatIsNotWhole(t *testing.T) {
 	w.reconcile()
 	w.lists(noon)
 	w.stores(kept...)
-	w.clock.SetTime(start.Add(24 * time.Hour))
+	w.clock.SetTime(w.clock.Now().Add(day))
 	w.reconcile()
-	const next = "etcd-20300103T113000Z.snapshot.age"
+	const next = "etcd-20300103T120000Z.snapshot.age"
 	w.lists(next, noon)
 	w.stores(other, metaOf(other), newer, metaOf(newer), sized, metaOf(sized), alone, noon, metaOf(noon), next, metaOf(next), "etcd-restore.snapshot.age", "notes.txt")
 }
@@ -77,4 +84,34 @@ func TestUndo(t *testing.T) {
 	if _, err := w.r.Undo(t.Context(), w.backup(), "rewind"); err == nil || err.Error() != "Cannot use bucket backups at https://s3.example.com: invalid object store settings: no Secret. Quorate retries automatically." {
 		t.Errorf("without a store: %v", err)
 	}
+}
+
+// Long requests fill the catalog with a few hundred snapshots.
+func TestFullCatalogStopsNoBackupAndIsPruned(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
+	key := w.key()
+	for hours := range 500 {
+		at := start.Add(-time.Duration(hours) * time.Hour)
+		m := snapshot.Meta{
+			Name: snapshot.SnapshotName(at), Time: at, Namespace: "default", Cluster: "quay", Request: strings.Repeat("x", 58_000),
+			Size: 1, PlainSize: 1, Sum: "s", PlainSum: "s",
+		}
+		data, err := m.Sign(key)
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(w.dir, m.Name), []byte("x"), 0o600))
+		must(t, os.WriteFile(filepath.Join(w.dir, metaOf(m.Name)), data, 0o600))
+	}
+	w.r.Log, w.broken["remove"] = logr.Discard(), store.ErrDenied
+	w.after(30 * time.Minute)
+	if listed := w.listed(); len(listed) == 0 || listed[0] != noon || len(listed) == backup.MaxListed || len(w.files()) != 2*501 {
+		t.Fatalf("%d snapshots are listed, and %d objects are stored", len(listed), len(w.files()))
+	}
+	clear(w.broken)
+	w.after(time.Minute)
+	w.after(time.Second)
+	w.stores(noon, metaOf(noon))
+	w.is(v1alpha1.ConditionSnapshotsVanished, "", "", "")
 }

@@ -140,10 +140,8 @@ func (c *etcdSubject) identify(meta *snapshot.Meta) {
 	meta.DataDisputed = c.etcd.Status.Repair.DataDisputed
 }
 
-// Pinned returns the snapshots that unfinished operations name, and those of an earlier Etcd of the
-// same name: one that was deleted by mistake and came back empty must not push them out. While the
-// members have different data, and until the loss of a version is acknowledged, all are pinned,
-// because any may be the last with the right data.
+// Pinned returns the snapshots that unfinished operations name. While the members have different data, and until the
+// loss of a version is acknowledged, all are pinned, because any may be the last with the right data.
 func (c *etcdSubject) Pinned(ctx context.Context, catalog *backup.Catalog) (map[string]bool, error) {
 	var all v1alpha1.EtcdOperationList
 	if err := c.reconciler.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
@@ -151,7 +149,7 @@ func (c *etcdSubject) Pinned(ctx context.Context, catalog *backup.Catalog) (map[
 	}
 	names, isDoubtful := map[string]bool{}, c.etcd.Status.Repair.DataDisputed || !c.etcd.Status.Repair.OverwrittenDispute.IsZero()
 	for _, e := range catalog.Taken {
-		names[e.Name] = e.EtcdUID != string(c.etcd.UID) || isDoubtful
+		names[e.Name] = isDoubtful
 	}
 	from := cmp.Or(cmp.Or(c.etcd.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom, &v1alpha1.RestoreFrom{})
 	for _, e := range catalog.NotTaken {

@@ -78,6 +78,9 @@ func (c *externalSubject) newTracker(ctx context.Context, repository backup.Repo
 		read = r.readProgress
 	}
 	known := external.Known{Catalog: catalog, Endpoints: urlsOf(status.ObservedEndpoints), MemberURLs: status.MemberURLs}
+	if len(status.Snapshots) > 0 {
+		known.LastListed = status.Snapshots[0].Name
+	}
 	return external.NewTracker(known, read, r.Clock), nil
 }
 

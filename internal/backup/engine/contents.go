@@ -42,7 +42,20 @@ func (c *contents) refresh(ctx context.Context) error {
 		return c.out.fail(err)
 	}
 	cluster, _ := c.source.Cluster()
-	catalog.Current = cluster.Source
+	now, viewpoint := c.env.Clock.Now(), backup.Viewpoint{Source: cluster.Source, LastRestore: cluster.LastRestore}
+	if cluster.LastRestore == c.memory.restoreAtLastTaken {
+		viewpoint.LastTaken = c.memory.lastTaken
+	}
+	if len(c.status.Snapshots) > 0 {
+		viewpoint.LastListed = c.status.Snapshots[0].Name
+	}
+	if c.memory.seen == nil {
+		c.memory.seen = backup.SeenIn(c.status, now)
+	}
+	if !c.settings.Lifecycle().IsSet() { // The bucket's rule would not respect keptUntil.
+		c.memory.seen = catalog.NotePutBack(c.memory.seen, c.out.Taken, now)
+	}
+	catalog = catalog.From(viewpoint, now)
 	c.catalog = &catalog
 	return nil
 }
@@ -58,6 +71,13 @@ func (c *contents) repository() backup.Repository {
 	if c.mayBeOtherStore() {
 		r.Recorded = changes.Recorded{}
 	}
+	return r
+}
+
+// deleter returns the repository with a store that logs each deletion.
+func (c *contents) deleter(why string) backup.Repository {
+	r := c.repository()
+	r.Store = loggingStore{r.Store, c.env.Log.WithValues("why", why)}
 	return r
 }
 

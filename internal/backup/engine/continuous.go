@@ -228,15 +228,10 @@ func (c *continuous) list(ctx context.Context, seen recorder.State, complete boo
 	if c.unclosed != nil {
 		c.out.Poll(ProblemRetry)
 	}
-	for _, e := range c.contents.catalog.Taken {
-		if !e.InParts {
-			l.Snapshots = append(l.Snapshots, e.Meta)
-		}
-	}
 	if seen.Stored.Revision != 0 {
 		a.Recorded = seen.Stored
 	}
-	x := changes.NewIndex(a.Owner, l, a.Recorded)
+	x := c.contents.catalog.Index(a.Owner, l, a.Recorded)
 	s := &survey{at: now, ranges: x.Ranges(), segments: len(l.Segments), seen: seen, complete: complete}
 	if c.settings.Continuous == nil {
 		s.ranges = c.contents.catalog.WithoutSafetyRanges(s.ranges, l.Segments, c.saved)
@@ -247,14 +242,14 @@ func (c *continuous) list(ctx context.Context, seen recorder.State, complete boo
 		s.isGrowing = len(s.ranges) > 0 && s.ranges[0].ToRevision == tail.Last && !s.ranges[0].To.Before(tail.Until)
 	}
 	c.cutoff = c.contents.catalog.Cutoff(c.settings.Policy, now)
-	c.retention = x.Retain(c.cutoff)
+	c.retention = c.contents.catalog.PlanExpiry(x, c.settings.Policy, now)
 	if check, ok := x.NextCheck(); ok && len(check.Segments) <= maxVerified {
 		c.check = &check
 	}
 	c.out.EarlierEtcds = c.contents.catalog.EarlierEtcds(x.EarlierEtcds(), c.settings.RestoreCommand)
 	r.locked(func() {
 		r.survey = s
-		r.noteSavedLeases(l.Snapshots, seen.Source)
+		r.noteSavedLeases(c.contents.catalog.Past(now), seen.Source)
 	})
 	rule := c.settings.Lifecycle()
 	problems := rule.Unexplained(x.Problems(), now)

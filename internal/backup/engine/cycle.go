@@ -76,7 +76,7 @@ func (e *Engine) newCycle(in *Input) *cycle {
 		status: in.Status, saved: in.Saved, contents: c.contents, continuous: c.continuous, safety: c.safety, report: c.report, untilNewWork: c.untilNewWork,
 	}
 	c.pruner = &pruner{
-		env: env, settings: settings, source: in.Source, operator: operator, memory: &e.memory, out: c.out,
+		host: in.Host, env: env, settings: settings, source: in.Source, operator: operator, memory: &e.memory, out: c.out,
 		contents: c.contents, continuous: c.continuous, untilNewWork: c.untilNewWork,
 	}
 	c.verifier = &verifier{

@@ -32,6 +32,8 @@ type memory struct {
 	retries                requestedRetries
 	// unlisted are the snapshots for which the status has no room.
 	unlisted []v1alpha1.Snapshot
+	// seen is nil until the store was listed.
+	seen *backup.Seen
 	// isStoreUnread is set if the store could not be read since the settings changed.
 	isStoreUnread bool
 	// lastTaken is the last snapshot of this engine, or nil, and restoreAtLastTaken was Cluster.LastRestore at that time.

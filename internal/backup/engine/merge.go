@@ -154,8 +154,9 @@ func (c *merger) deleteParts(ctx context.Context, merged, unmerged []changes.Par
 	if err := c.out.fail(c.source.CheckAvailable(ctx)); err != nil || forbidsDeletions(c.source) || c.continuous.unlisted != nil {
 		return false, cmp.Or(err, c.continuous.unlisted)
 	}
+	repository := c.contents.deleter("it is a part of a safety snapshot that is no longer needed")
 	for _, part := range c.contents.catalog.SpentParts(unmerged) {
-		if pinned[part.Name] || targeted { // It is left to the retention.
+		if pinned[part.Name] || targeted || c.contents.catalog.IsProtected(part.Entry) { // It is left to the retention.
 			continue
 		}
 		names, err := c.objectsOf(ctx, part, unmerged)
@@ -164,14 +165,14 @@ func (c *merger) deleteParts(ctx context.Context, merged, unmerged []changes.Par
 		}
 		for _, name := range names {
 			tried = true
-			if err := c.contents.repository().Store.Delete(ctx, name); err != nil {
+			if err := repository.Store.Delete(ctx, name); err != nil {
 				return true, err
 			}
 		}
 	}
 	for _, record := range merged {
 		tried = true
-		if err := c.contents.repository().DeleteRecord(ctx, record); err != nil {
+		if err := repository.DeleteRecord(ctx, record); err != nil {
 			return true, err
 		}
 	}

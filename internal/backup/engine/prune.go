@@ -22,6 +22,7 @@ const maxFailedDeletions = 10
 
 // pruner is the part of a cycle that deletes what the retention and the window no longer need.
 type pruner struct {
+	host         Host
 	env          *Environment
 	settings     *Settings
 	source       Source
@@ -66,6 +67,9 @@ func (c *pruner) prune(ctx context.Context) error {
 		return errors.Join(ctx.Err(), err) // This is no failure of the store.
 	}
 	if errors.Is(err, errOver) || errors.Is(err, errNewWork) {
+		if gone > 0 {
+			return cmp.Or(c.contents.refresh(ctx), err)
+		}
 		return err
 	}
 	result := c.out.afterDeletion(was, err)
@@ -74,6 +78,9 @@ func (c *pruner) prune(ctx context.Context) error {
 	if gone == 0 {
 		return nil
 	}
+	if c.contents.catalog.OmittedBefore != "" { // The next listing reaches further back.
+		c.out.AgainWithin(Soonest)
+	}
 	if err := c.contents.refresh(ctx); err != nil {
 		return err
 	}
@@ -81,7 +88,7 @@ func (c *pruner) prune(ctx context.Context) error {
 	return nil
 }
 
-// remove returns the number of deleted snapshots. The metadata goes first, so that a snapshot without data is never listed.
+// remove plans the pruning, checks that no restore is in the way, and returns the number of deleted snapshots.
 func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 	if c.contents.catalog.RecordsErr != nil {
 		return 0, c.contents.catalog.RecordsErr
@@ -111,37 +118,62 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 	if errors.Is(err, errOver) || errors.Is(err, errNewWork) {
 		return 0, err
 	}
+	holds.Pinned = pinned
+	plan = c.contents.catalog.PlanPrune(policy, holds, now)
+	if !isExpired {
+		plan.Snapshots = nil
+	}
+	gone, failure := c.apply(ctx, plan, pinned)
+	return gone, cmp.Or(err, failure)
+}
+
+// apply returns the number of deleted snapshots. Thousands take minutes, so it gives way to restores and other work.
+func (c *pruner) apply(ctx context.Context, plan backup.PrunePlan, pinned map[string]bool) (gone int, _ error) {
 	var errs []error
-	note := func(err error) {
+	repository, began, hasNewWork := c.contents.deleter("it is beyond the retention"), c.env.Clock.Now(), c.host.WatchForWork()
+	for i, e := range plan.Snapshots {
+		if len(errs) >= maxFailedDeletions {
+			break
+		}
+		if i > 0 && i%deletionsPerCheck == 0 {
+			if hasNewWork(ctx) || c.env.Clock.Since(began) > expireTimeout {
+				return gone, errNewWork
+			}
+			if err := c.checkRestores(ctx, pinned); err != nil {
+				return gone, err
+			}
+		}
+		isGone, err := deleteSnapshot(ctx, repository, e, c.contents.catalog.Records)
+		if isGone {
+			gone++
+		}
 		if err != nil {
 			errs = append(errs, err)
 		}
 	}
-	note(err)
-	holds.Pinned = pinned
-	for _, e := range c.contents.catalog.PlanPrune(policy, holds, now).Snapshots {
-		if !isExpired || len(errs) >= maxFailedDeletions {
-			continue
+	leftovers := c.contents.deleter("it is left from an incomplete snapshot or a restore").Store
+	for _, object := range plan.Leftovers {
+		if len(errs) >= maxFailedDeletions {
+			break
 		}
-		// A record goes first. The next cycle finds its parts unused.
-		if i := slices.IndexFunc(c.contents.catalog.Records, func(r changes.Parts) bool { return r.Name == e.Name }); i >= 0 {
-			gone++
-			note(c.contents.repository().DeleteRecord(ctx, c.contents.catalog.Records[i]))
-			continue
-		}
-		err := c.contents.repository().Store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)
-		if err == nil {
-			gone++
-			err = c.contents.repository().Store.Delete(ctx, e.Name)
-		}
-		note(err)
-	}
-	for _, o := range plan.Leftovers {
-		if len(errs) < maxFailedDeletions {
-			note(c.removeLeftover(ctx, o))
+		// Only the listed version goes, because another writer may be using the name.
+		if err := leftovers.Remove(ctx, object.Name, object.Version); err != nil && !errors.Is(err, store.ErrChanged) {
+			errs = append(errs, err)
 		}
 	}
 	return gone, cmp.Or(errs...) // A bucket that refuses deletions gives the same error for each.
+}
+
+// deleteSnapshot begins with the metadata, so that a snapshot without data is never listed. Of a snapshot in parts, it
+// deletes only the record. The next cycle finds the parts unused.
+func deleteSnapshot(ctx context.Context, r backup.Repository, e backup.Entry, records []changes.Parts) (isGone bool, _ error) {
+	if i := slices.IndexFunc(records, func(record changes.Parts) bool { return record.Name == e.Name }); i >= 0 {
+		return true, r.DeleteRecord(ctx, records[i])
+	}
+	if err := r.Store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version); err != nil {
+		return false, err
+	}
+	return true, r.Store.Delete(ctx, e.Name)
 }
 
 // expireChanges deletes the segments outside the window, and reports whether snapshots may now be deleted.
@@ -155,8 +187,8 @@ func (c *pruner) expireChanges(ctx context.Context, pinned map[string]bool) (boo
 	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
 	defer cancel()
 	checkRestores := func(ctx context.Context) error { return c.checkRestores(ctx, pinned) }
-	archive := c.contents.repository()
-	archive.Store = &checkedStore{Store: c.contents.repository().Store, check: checkRestores}
+	archive := c.contents.deleter("it is outside the window")
+	archive.Store = &checkedStore{Store: archive.Store, check: checkRestores}
 	err := c.untilNewWork(ctx, func(ctx context.Context) (err error) {
 		c.expired, err = archive.Expire(ctx, c.continuous.retention)
 		return err
@@ -188,35 +220,19 @@ func (c *pruner) checkRestores(ctx context.Context, pinnedBefore map[string]bool
 	return nil
 }
 
-// deletionsPerCheck take a few seconds in a distant store.
-const deletionsPerCheck = 200
-
-// checkedStore repeats a check during a long series of deletions.
-type checkedStore struct {
-	store.Store
-	check     func(context.Context) error
-	deletions int
-}
-
-func (s *checkedStore) Delete(ctx context.Context, name string) error {
-	s.deletions++
-	if s.deletions%deletionsPerCheck == 0 {
-		if err := s.check(ctx); err != nil {
-			return err
-		}
-	}
-	return s.Store.Delete(ctx, name)
-}
-
 // expireAccessNotes deletes the notes that only deleted snapshots needed. The next pruning makes up for a failure.
 func (c *pruner) expireAccessNotes(ctx context.Context) {
+	catalog := c.contents.catalog
+	if catalog.OmittedBefore != "" || catalog.ActiveCopy(c.env.Clock.Now()) != nil { // Not all snapshots are known.
+		return
+	}
 	var remaining []snapshot.Meta
-	for _, e := range slices.Concat(c.contents.catalog.Taken, c.contents.catalog.NotTaken) {
+	for _, e := range slices.Concat(catalog.Taken, catalog.NotTaken, catalog.Concurrent) {
 		remaining = append(remaining, e.Meta)
 	}
 	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
 	defer cancel()
-	if err := c.contents.repository().ExpireAccessNotes(ctx, remaining); err != nil {
+	if err := c.contents.deleter("no snapshot needs it").ExpireAccessNotes(ctx, remaining); err != nil {
 		c.env.Log.Error(err, "could not delete the notes on changes of users and authentication")
 	}
 }
@@ -230,14 +246,4 @@ func (c *pruner) sweep(ctx context.Context) {
 	if err := s.Sweep(ctx, c.env.Clock.Now().Add(-backup.LeftoverAge)); err != nil {
 		c.env.Log.Error(err, "could not remove incomplete uploads, which use space in the bucket; the credentials may need s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
 	}
-}
-
-// removeLeftover deletes only the listed version, because another writer may be using the name.
-func (c *pruner) removeLeftover(ctx context.Context, o store.Info) error {
-	c.env.Log.Info("removing an incomplete snapshot object", "name", o.Name, "since", o.Modified.UTC().Format(time.RFC3339))
-	err := c.contents.repository().Store.Remove(ctx, o.Name, o.Version)
-	if errors.Is(err, store.ErrChanged) {
-		return nil
-	}
-	return err
 }

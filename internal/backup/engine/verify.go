@@ -73,7 +73,7 @@ func (c *verifier) verifyChanges(ctx context.Context) error {
 	case errors.Is(err, changes.ErrBroken):
 		r.locked(func() { r.suspect = c.contents.catalog.Taken[0].Name })
 		text := fmt.Sprintf("The changes between snapshots %s and %s failed their verification: %s", check.Base.Name, check.Against.Name, conditions.Sentence(err))
-		if err := c.setAside(ctx, a, check.Segments); err != nil {
+		if err := c.setAside(ctx, c.contents.deleter("it failed its verification, and was copied"), check.Segments); err != nil {
 			text += " Do not restore to that period, which could not be removed: " + conditions.Sentence(err)
 		} else {
 			text += " That period cannot be restored any more. Check who has write access to the store, and whether the members have different data."

@@ -89,11 +89,11 @@ func (c Source) Members(_ context.Context, meta *snapshot.Meta) (all []stored.So
 	return all, nil
 }
 
-// Pinned returns the snapshots of earlier histories, and those from before nearly all keys were deleted.
+// Pinned returns the snapshots from before nearly all keys were deleted.
 func (c Source) Pinned(_ context.Context, catalog *backup.Catalog) (map[string]bool, error) {
 	names := map[string]bool{}
 	for _, e := range catalog.Taken {
-		names[e.Name] = e.EtcdUID != c.cluster.history.id || e.Keys > emptiedFactor*catalog.Taken[0].Keys
+		names[e.Name] = e.Keys > emptiedFactor*catalog.Taken[0].Keys
 	}
 	return names, nil
 }

@@ -41,13 +41,21 @@ type Tracker struct {
 // Known is what an earlier process has left. Any field may be empty.
 type Known struct {
 	Catalog backup.Catalog
+	// LastListed names the newest snapshot that the process knew to be of its cluster.
+	LastListed string
 	// MemberURLs were found at Endpoints.
 	Endpoints, MemberURLs []string
 }
 
-// NewTracker continues the history of the newest snapshot. read is etcd.ReadProgress, except in tests.
+// NewTracker continues a history in the store. read is etcd.ReadProgress, except in tests.
 func NewTracker(known Known, read func(context.Context, etcd.Options) (etcd.Progress, error), clock clock.PassiveClock) *Tracker {
-	state := tracked{history: historyOf(known.Catalog.Newest(clock.Now())), endpoints: known.Endpoints, memberURLs: slices.Clone(known.MemberURLs)}
+	state := tracked{endpoints: known.Endpoints, memberURLs: slices.Clone(known.MemberURLs)}
+	state.history = historyOf(known.Catalog.Newest(clock.Now()))
+	taken := known.Catalog.Taken
+	if i := slices.IndexFunc(taken, func(e backup.Entry) bool { return e.Name == known.LastListed }); i >= 0 {
+		newest := slices.IndexFunc(taken, func(e backup.Entry) bool { return e.EtcdUID == taken[i].EtcdUID })
+		state.history, state.alternative = historyOf(&taken[newest]), state.history
+	}
 	return &Tracker{read: read, clock: clock, state: state}
 }
 
@@ -56,6 +64,9 @@ type tracked struct {
 	endpoints   []string
 	credentials Credentials
 	history     history
+	// alternative is the history of the store's newest snapshot, until a member has responded. That snapshot may be a
+	// restored copy's, or the status may be outdated.
+	alternative history
 	memberURLs  []string
 	// usable are the URLs to read from, with the leader's last.
 	usable []string
@@ -87,6 +98,9 @@ func (s tracked) options(url string) etcd.Options {
 
 // after returns the state after a survey. known is the history as it was before the first request.
 func (s tracked) after(all []response, known history, newID string, now time.Time) tracked {
+	if _, hasEnded := known.successor(all); hasEnded && s.alternative.id != "" {
+		known, s.history = s.alternative, s.alternative
+	}
 	belongs := known.check
 	if first, found := known.successor(all); found {
 		s.history = newHistory(newID, first, now)
@@ -117,6 +131,7 @@ func (s tracked) after(all []response, known history, newID string, now time.Tim
 		s.failure, s.isComplete = errors.Join(failures...), false
 		return s
 	}
+	s.alternative = history{}
 	s.history.advanceOffset(members)
 	if members[0].IsCorrupt {
 		s.corruptAt = now

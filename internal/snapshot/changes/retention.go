@@ -22,6 +22,8 @@ type Retention struct {
 	// Needed has the names of the snapshots that must be kept. Delete others only after Archive.Expire has succeeded.
 	Needed map[string]bool
 
+	// IsSpared may be nil. It keeps an expired segment, and the later ones of its timeline. written is the time of the upload.
+	IsSpared func(s Segment, written time.Time) bool
 	// expiredBefore has a time for each Etcd with expired segments, by its UID's hash. Those that end before it are expired.
 	expiredBefore map[string]time.Time
 	unmerged      []Parts
@@ -49,12 +51,15 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 	}
 	before := maps.Clone(r.expiredBefore)
 	end := slices.MaxFunc(slices.Collect(maps.Values(before)), time.Time.Compare)
-	err := a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error {
+	spared := map[Timeline]bool{}
+	err := a.eachSegment(ctx, func(object store.Info, s Segment, invalid error) error {
 		isValid := invalid == nil
 		switch {
 		case isValid && !s.Until.Before(end):
 			return errEnough
 		case !isValid || !s.Until.Before(before[s.source.uid]):
+		case spared[s.Timeline()] || r.IsSpared != nil && r.IsSpared(s, object.Modified):
+			spared[s.Timeline()] = true
 		case slices.ContainsFunc(r.unmerged, func(p Parts) bool { return p.Needs(s.Name) }):
 			delete(before, s.source.uid)
 		default:
