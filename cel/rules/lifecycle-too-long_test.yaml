@@ -2,7 +2,7 @@ rule: lifecycle-too-long
 defaults:
   old: {spec: {etcdRef: {name: orders}, identityRef: {name: key}, schedule: '@hourly', objectStore: {bucket: backups}}}
   message: >-
-    This spec.lifecycleExpirationDays is refused: so many objects would accumulate that backups would stop. Hourly snapshots allow 90 days, more frequent ones allow proportionally fewer, and a continuous backup allows three days for each second of its interval. Take snapshots less often, raise spec.continuous.interval, or lower the age of the bucket's rule and this field. (lifecycle-too-long)
+    This spec.lifecycleExpirationDays is refused: so many objects would accumulate that Quorate could not list them all. Hourly snapshots allow 366 days, more frequent ones allow proportionally fewer, and a continuous backup allows three days for each second of its interval. Take snapshots less often, raise spec.continuous.interval, or lower the age of the bucket's rule and this field. (lifecycle-too-long)
 cases:
 - name: no lifecycle rule
   patch: {spec: {continuous: {}}}
@@ -10,20 +10,23 @@ cases:
 - name: the defaults for 90 days
   patch: {spec: {lifecycleExpirationDays: 90, continuous: {}}}
   expect: allow
+- name: hourly snapshots for a year
+  patch: {spec: {lifecycleExpirationDays: 366}}
+  expect: allow
 - name: hourly snapshots for a day more
-  patch: {spec: {lifecycleExpirationDays: 91}}
+  patch: {spec: {lifecycleExpirationDays: 367}}
   expect: deny
 - name: the same by cron
-  patch: {spec: {lifecycleExpirationDays: 91, schedule: '17 * * * *'}}
+  patch: {spec: {lifecycleExpirationDays: 367, schedule: '17 * * * *'}}
   expect: deny
-- name: every ten minutes for 15 days
-  patch: {spec: {lifecycleExpirationDays: 15, schedule: '*/10 * * * *'}}
+- name: every ten minutes for 60 days
+  patch: {spec: {lifecycleExpirationDays: 60, schedule: '*/10 * * * *'}}
   expect: allow
 - name: every ten minutes for a day more
-  patch: {spec: {lifecycleExpirationDays: 16, schedule: '*/10 * * * *'}}
+  patch: {spec: {lifecycleExpirationDays: 61, schedule: '*/10 * * * *'}}
   expect: deny
-- name: daily snapshots for a year
-  patch: {spec: {lifecycleExpirationDays: 365, schedule: '0 3 * * *'}}
+- name: daily snapshots for two years
+  patch: {spec: {lifecycleExpirationDays: 730, schedule: '0 3 * * *'}}
   expect: allow
 - name: a short interval for too long
   patch: {spec: {lifecycleExpirationDays: 16, continuous: {interval: 5s}}}
@@ -31,5 +34,5 @@ cases:
 - name: an ExternalEtcdBackup
   resource: externaletcdbackups
   old: {spec: {etcdRef: null, endpoints: ['https://192.0.2.10:2379']}}
-  patch: {spec: {lifecycleExpirationDays: 91}}
+  patch: {spec: {lifecycleExpirationDays: 367}}
   expect: deny

@@ -17,8 +17,8 @@ const (
 	expiryNotice = 7 * day
 	// expiryDelay is how long a store may take to apply its rule.
 	expiryDelay = 7 * day
-	// maxUnpruned snapshots leave some room in maxCatalog. It is enough for 90 days of hourly snapshots.
-	maxUnpruned = 2_300
+	// maxUnpruned snapshots leave some room in maxCatalog. It is enough for a year of hourly snapshots.
+	maxUnpruned = 10_000
 )
 
 // Lifecycle is the age at which a rule of the bucket deletes objects. It is 0 if Quorate prunes.
@@ -59,7 +59,7 @@ func (l Lifecycle) Conflict(policy Policy, since time.Time, stored int) string {
 	rule := fmt.Sprintf("The bucket's lifecycle rule deletes objects after %d days", policy.LifecycleExpirationDays)
 	switch retained := max(policy.Retention, policy.Keep.Daily, policy.Keep.Weekly, policy.Keep.Monthly); {
 	case max(scheduled, stored) > maxUnpruned:
-		return fmt.Sprintf("%s, which lets more than %d snapshots accumulate, and backups stop if there are many more. The store has %d. "+
+		return fmt.Sprintf("%s, which lets more than %d snapshots accumulate, so that the oldest may not be listed. The store has %d. "+
 			"Check that the rule works. Take snapshots less often, or lower the rule's age and spec.lifecycleExpirationDays.", rule, maxUnpruned, stored)
 	case scheduled < int(retained):
 		return fmt.Sprintf("%s, which leaves %d of the %d snapshots to retain. Lower spec.retention and spec.keep, %s", rule, scheduled, retained, longerRule)

@@ -35,9 +35,9 @@ func TestLifecycleConflicts(t *testing.T) {
 		want            string
 	}{
 		{"@hourly", 2, 48, 0, ""},
-		{"@hourly", 90, 48, 2200, ""},
-		{"@hourly", 365, 48, 0, "accumulate"},
-		{"@hourly", 30, 48, 2301, "Check that the rule works"},
+		{"@hourly", 366, 48, 9000, ""},
+		{"@hourly", 500, 48, 0, "accumulate"},
+		{"@hourly", 30, 48, 10_001, "Check that the rule works"},
 		{"0 */6 * * *", 7, 48, 0, "leaves 28 of the 48"},
 		{"0 3 * * 1-5", 3, 1, 0, "up to 72h"},
 	} {

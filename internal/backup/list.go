@@ -16,7 +16,7 @@ import (
 
 // These bound the memory for the snapshots' metadata, in bytes.
 const (
-	// maxCatalog is for one repository.
+	// maxCatalog is for one repository. It holds about 12,000 snapshots.
 	maxCatalog = 24 << 20
 	// maxCached is for all repositories in a Cache.
 	maxCached = 64 << 20
@@ -39,6 +39,7 @@ func (r Repository) list(ctx context.Context, cached map[string]stored.Descripti
 	}
 	isTalos := r.Owner.TalosClusterID != ""
 	c := arrange(found.Snapshots, found.Descriptions, isTalos)
+	c.OmittedBefore = found.OmittedBefore
 	for _, object := range found.Others {
 		if isTalos && restore.IsPinned(object.Name) && object.Name != restore.PinnedName { // Older versions use that name.
 			c.Copies = append(c.Copies, object)

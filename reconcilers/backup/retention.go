@@ -23,6 +23,11 @@ func (c *summary) reportRetention() {
 			failure = engine.Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Safety snapshots cannot be merged: " + conditions.Sentence(seen.RecordsErr)}
 		}
 	}
+	if catalog := c.out.Catalog; failure.Text == "" && catalog != nil && catalog.OmittedBefore != "" {
+		failure.Reason = v1alpha1.ReasonStoreUnusable
+		failure.Text = "The prefix has too many snapshots, so those before " + catalog.OmittedBefore + " are not listed, and no recorded " +
+			"changes are deleted. Backups continue. If the pruning does not end this, delete old snapshots, or give the backup a new prefix."
+	}
 	setWarning(c, v1alpha1.ConditionRetentionFailed, failure.Reason, failure.Text)
 
 	expiring := rule.Expiring(c.backup.BackupStatus(), c.out.ExpectedSnapshot(), c.clock.Now())

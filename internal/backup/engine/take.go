@@ -115,7 +115,7 @@ func (c *taker) snapshot(ctx context.Context) error {
 	if err := c.host.Announce(ctx, ""); err != nil {
 		return err
 	}
-	began := c.env.Clock.Now()
+	began, failuresBefore := c.env.Clock.Now(), c.memory.snapshots
 	report, stopReports := c.progressWriter(ctx)
 	meta, err := c.takeSnapshot(progress.WithReports(ctx, progress.Interval, report))
 	stopReports()
@@ -141,6 +141,11 @@ func (c *taker) snapshot(ctx context.Context) error {
 	}
 	if err := c.contents.refresh(ctx); err != nil {
 		return err
+	}
+	if meta.Name < c.contents.catalog.OmittedBefore { // The snapshot would be due again at once.
+		c.memory.snapshots = failuresBefore.After(c.env.Clock.Now(), false)
+		text := "The new snapshot cannot be listed, because too many objects have a later name. Delete them, or use another prefix."
+		return c.out.stop(Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: text, Stalls: true})
 	}
 	c.continuous.surveyChanges(ctx)
 	if c.operator.UnsavedVersion(c.contents.catalog) != nil {

@@ -3,19 +3,25 @@ package stored
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/base/parallel"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
 const (
-	// maxObjects is a hundred times what the longest retention keeps.
-	maxObjects = 100_000
+	// maxObjects is how many objects of one kind a listing keeps, and maxListed ends a listing that never does.
+	maxObjects = 30_000
+	maxListed  = 1_000_000
 	// recentRecords is how many records of safety snapshots are listed even if they are merged.
 	recentRecords = 16
 	// maxMeta bounds a snapshot's metadata, in bytes. Quorate writes a few thousand.
@@ -24,6 +30,8 @@ const (
 	descriptionWeight = 1 << 10
 	// concurrentReads lets the metadata of hundreds of snapshots arrive from a distant store within seconds.
 	concurrentReads = 8
+	// Reading reportedFrom objects or more reports its progress, which postpones a restore's deadline.
+	reportedFrom = 1_000
 )
 
 var (
@@ -35,6 +43,28 @@ var (
 type Objects struct {
 	// Records are those of safety snapshots in parts. Others include the copies that Talos restores make.
 	Snapshots, Metas, Records, Others []store.Info
+	// OmittedBefore is set if there are too many snapshots. The objects with an earlier name are left out.
+	OmittedBefore string
+}
+
+// omitBefore leaves out the snapshots before the one that an object belongs to. A snapshot's objects stay together,
+// because data without metadata would be pruned as a leftover.
+func (o *Objects) omitBefore(object store.Info) {
+	o.OmittedBefore = object.Name
+	if name, ok := snapshot.OfDescription(object.Name); ok {
+		o.OmittedBefore = name
+	}
+	stem, _, _ := strings.Cut(object.Name, ".")
+	for _, list := range []*[]store.Info{&o.Snapshots, &o.Metas, &o.Records} {
+		*list = slices.DeleteFunc(*list, func(other store.Info) bool { return other.Name < stem })
+	}
+}
+
+func (o *Objects) add(list *[]store.Info, object store.Info) {
+	if len(*list) == maxObjects {
+		o.omitBefore((*list)[maxObjects/10])
+	}
+	*list = append(*list, object)
 }
 
 // ListObjects is the only function that lists the objects named etcd-*. It reads none of them.
@@ -45,20 +75,20 @@ func ListObjects(ctx context.Context, s store.Store) (all Objects, _ error) {
 			return Objects{}, err
 		}
 		listed++
-		if listed > maxObjects {
-			return Objects{}, fmt.Errorf("list objects: %w: the listing has more than %d objects", store.ErrSettings, maxObjects)
+		if listed > maxListed {
+			return Objects{}, fmt.Errorf("list objects: %w: the listing has more than %d objects", store.ErrSettings, maxListed)
 		}
 		_, isSnapshot := snapshot.ParseName(object.Name)
 		_, isMeta := snapshot.OfMeta(object.Name)
 		_, isRecord := snapshot.OfParts(object.Name)
 		switch {
 		case isSnapshot:
-			all.Snapshots = append(all.Snapshots, object)
+			all.add(&all.Snapshots, object)
 		case isMeta:
-			all.Metas = append(all.Metas, object)
+			all.add(&all.Metas, object)
 		case isRecord:
-			all.Records = append(all.Records, object)
-		default:
+			all.add(&all.Records, object)
+		case len(all.Others) < maxObjects:
 			all.Others = append(all.Others, object)
 		}
 	}
@@ -96,7 +126,9 @@ type Description struct {
 	Sum  string
 
 	isSigned bool
-	weight   int64
+	// weight is the memory without the members, which the descriptions with the same membersSum share.
+	weight, membersWeight int64
+	membersSum            [sha256.Size]byte
 }
 
 // IsTrusted reports whether Meta is set.
@@ -118,49 +150,89 @@ type Reader struct {
 	Known snapshot.Known
 	// Owns selects the snapshots that are not foreign, by what their metadata claims.
 	Owns func(snapshot.Meta) bool
-	// MaxWeight bounds Inventory.Weight.
+	// MaxWeight bounds Inventory.Weight. The oldest snapshots beyond it are omitted.
 	MaxWeight int64
 	// Cached may have the descriptions that an equal Reader has returned. Unchanged objects are not read again.
 	Cached map[string]Description
 }
 
-// Read lists the store, and judges each snapshot's metadata.
+// Read lists the store, and judges each snapshot's metadata, beginning with the newest.
 func (r Reader) Read(ctx context.Context) (Inventory, error) {
 	objects, err := ListObjects(ctx, r.Store)
 	if err != nil {
 		return Inventory{}, err
 	}
 	found := Inventory{Objects: objects, Descriptions: map[string]Description{}}
-	signedBefore := false
-	for batch := range slices.Chunk(objects.Metas, concurrentReads) {
-		contents, errs := make([][]byte, len(batch)), make([]error, len(batch))
-		parallel.For(len(batch), func(i int) {
-			if _, isKnown := r.withoutReading(batch[i]); !isKnown {
-				contents[i], _, errs[i] = store.ReadSmall(ctx, r.Store, batch[i].Name)
+	members := map[[sha256.Size]byte][]snapshot.Member{}
+	meter := io.Discard
+	if len(objects.Metas)-len(r.Cached) >= reportedFrom {
+		meter = progress.Start(ctx, "reading the snapshots' metadata", 0)
+	}
+	for end := len(objects.Metas); end > 0; end -= concurrentReads {
+		if found.Weight > r.MaxWeight {
+			found.omitBefore(objects.Metas[end])
+			break
+		}
+		batch, err := r.describe(ctx, objects.Metas[max(0, end-concurrentReads):end], meter)
+		if err != nil {
+			return Inventory{}, err
+		}
+		for _, d := range batch {
+			if _, isShared := members[d.membersSum]; !isShared {
+				members[d.membersSum] = d.Meta.Members
+				found.Weight += d.membersWeight
 			}
-		})
-		for i, object := range batch {
-			if errors.Is(errs[i], store.ErrNotFound) { // It was deleted after the listing.
-				continue
-			}
-			if errs[i] != nil {
-				return Inventory{}, fmt.Errorf("read snapshot metadata: %w", errs[i])
-			}
-			name, _ := snapshot.OfMeta(object.Name)
-			d, isKnown := r.withoutReading(object)
-			if !isKnown {
-				d = r.Judge(contents[i], name, signedBefore)
-			}
-			d.Object = object
-			signedBefore = signedBefore || d.isSigned
+			d.Meta.Members = members[d.membersSum]
+			name, _ := snapshot.OfMeta(d.Object.Name)
 			found.Descriptions[name] = d
 			found.Weight += descriptionWeight + d.weight
 		}
-		if found.Weight > r.MaxWeight {
-			return Inventory{}, fmt.Errorf("%w: the snapshot metadata under this prefix exceeds %d MiB; give this backup its own prefix, or a new one if old snapshots cannot be deleted", store.ErrSettings, r.MaxWeight>>20)
-		}
 	}
+	r.doubtLateUnsigned(found)
 	return found, nil
+}
+
+// describe judges metadata objects as if no older one were signed.
+func (r Reader) describe(ctx context.Context, objects []store.Info, meter io.Writer) (all []Description, _ error) {
+	contents, errs := make([][]byte, len(objects)), make([]error, len(objects))
+	parallel.For(len(objects), func(i int) {
+		if _, isKnown := r.withoutReading(objects[i]); !isKnown {
+			contents[i], _, errs[i] = store.ReadSmall(ctx, r.Store, objects[i].Name)
+		}
+	})
+	for i, object := range objects {
+		if errors.Is(errs[i], store.ErrNotFound) { // It was deleted after the listing.
+			continue
+		}
+		if errs[i] != nil {
+			return nil, fmt.Errorf("read snapshot metadata: %w", errs[i])
+		}
+		d, isKnown := r.withoutReading(object)
+		if !isKnown {
+			name, _ := snapshot.OfMeta(object.Name)
+			d = r.Judge(contents[i], name, false)
+			_, _ = meter.Write(contents[i]) // Neither writer fails.
+		}
+		d.Object = object
+		all = append(all, d)
+	}
+	return all, nil
+}
+
+// doubtLateUnsigned withdraws the trust in unsigned metadata that follows signed metadata, or may do so.
+func (r Reader) doubtLateUnsigned(found Inventory) {
+	signedBefore := found.OmittedBefore != ""
+	for _, object := range found.Metas {
+		name, _ := snapshot.OfMeta(object.Name)
+		d := found.Descriptions[name]
+		if r.Key != nil && signedBefore && d.Sum != "" && !r.Known.Believes(d.Meta, d.Sum, true) {
+			found.Descriptions[name] = Description{Object: object, Doubt: fmt.Errorf("%w: %w", snapshot.ErrUnproved, snapshot.ErrUnsigned)}
+			if d.Meta.IsImported() {
+				found.Descriptions[name] = Description{Object: object, IsForeign: true}
+			}
+		}
+		signedBefore = signedBefore || d.isSigned
+	}
 }
 
 // withoutReading returns the description of metadata that need not be downloaded, or false.
@@ -200,8 +272,17 @@ func (r Reader) Judge(data []byte, name string, signedBefore bool) Description {
 		return Description{Doubt: err, ClaimedUID: m.EtcdUID, ClaimedClusterID: m.EtcdClusterID, weight: weight}
 	case err != nil:
 		return Description{Doubt: err}
-	case m.Signature == "":
-		return Description{Meta: m, Sum: snapshot.SumOf(data), weight: weight}
 	}
-	return Description{Meta: m, isSigned: true, weight: weight}
+	d := Description{Meta: m, isSigned: m.Signature != ""}
+	if !d.isSigned {
+		d.Sum = snapshot.SumOf(data)
+	}
+	members, _ := json.Marshal(m.Members) // Strings always encode.
+	m.Members = nil
+	rest, err := json.Marshal(m)
+	if err != nil {
+		return Description{Doubt: fmt.Errorf("%w: %w", snapshot.ErrMeta, err)}
+	}
+	d.weight, d.membersWeight, d.membersSum = int64(len(rest)), dial.Weight(members), sha256.Sum256(members)
+	return d
 }
