@@ -43,6 +43,8 @@ type Catalog struct {
 	Concurrent []Entry
 	// concurrent has their timelines, and spared further ones of which nothing is deleted.
 	concurrent, spared map[changes.Timeline]bool
+	// witness names the current cluster's oldest snapshot. Without it, a concurrent cluster would pass for a predecessor.
+	witness string
 }
 
 // Entry is a complete snapshot.

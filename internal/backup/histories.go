@@ -94,6 +94,11 @@ func (c Catalog) From(v Viewpoint, now time.Time) Catalog {
 			c.Taken = append(c.Taken, e)
 		}
 	}
+	for _, e := range c.Taken {
+		if len(c.Concurrent) > 0 && changes.TimelineOf(&e.Meta) == own {
+			c.witness = e.Name
+		}
+	}
 	c.Records = slices.DeleteFunc(slices.Clone(c.Records), func(r changes.Parts) bool { return c.concurrent[changes.TimelineOf(&r.Base)] })
 	return c
 }
@@ -134,7 +139,8 @@ func (c Catalog) recentlyEnded(now time.Time) (ended []changes.Timeline) {
 // IsProtected reports whether a snapshot stays whatever the retention, because it was put back or is not known to be the
 // current cluster's. An Etcd that was deleted by mistake and came back empty must not push out its predecessor's snapshots.
 func (c Catalog) IsProtected(e Entry) bool {
-	return !e.KeptUntil.IsZero() || c.isOfEarlierEtcd(e) || e.Kind().IsTaken() && c.spared[changes.TimelineOf(&e.Meta)]
+	isSpared := e.Kind().IsTaken() && c.spared[changes.TimelineOf(&e.Meta)]
+	return isSpared || !e.KeptUntil.IsZero() || c.isOfEarlierEtcd(e) || e.Name == c.witness
 }
 
 func (c Catalog) isOfEarlierEtcd(e Entry) bool {

@@ -63,7 +63,8 @@ func (c Catalog) Index(owner changes.Owner, l changes.Listing, recorded changes.
 	return changes.NewIndex(owner, l, recorded)
 }
 
-// PlanExpiry decides which segments of an Index may be deleted, and which snapshots the others need.
+// PlanExpiry decides which segments of an Index may be deleted, and which snapshots the others need. The caller
+// adds the records that are still unmerged, with Retention.Keep.
 func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) changes.Retention {
 	cutoff := c.Cutoff(policy, now)
 	for _, e := range c.Taken {
@@ -75,7 +76,6 @@ func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) chan
 	if c.OmittedBefore != "" { // An omitted snapshot may be the base of any segment.
 		r = changes.Retention{Needed: r.Needed}
 	}
-	r.Keep(c.Records...)
 	r.IsSpared = func(s changes.Segment, written time.Time) bool {
 		return c.concurrent[s.Timeline()] || c.spared[s.Timeline()] || keptAfterUpload(s.Until, written, now).After(now)
 	}

@@ -26,14 +26,14 @@ func TestRestoredCopyOfATalosClusterSharesThePrefix(t *testing.T) {
 	original.restart()
 	original.to(13, 5)
 	original.reconcile()
-	original.lists(own)
+	original.lists(own, noon) // The oldest snapshot shows that the two clusters overlap.
 	if others := original.backup().Status.OtherSnapshots; len(others) != 1 || others[0].Name != one || !others[0].Concurrent {
 		t.Errorf("the other snapshots are %+v", others)
 	}
 	drill.to(14, 0)
 	drill.reconcile()
-	drill.lists(copied)
-	original.stores(own, metaOf(own), copied, metaOf(copied))
+	drill.lists(copied, one)
+	original.stores(noon, metaOf(noon), one, metaOf(one), own, metaOf(own), copied, metaOf(copied))
 
 	original.after(time.Hour)
 	original.is(v1alpha1.ConditionSnapshotsVanished, "", "", "")

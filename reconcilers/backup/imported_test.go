@@ -99,6 +99,9 @@ func TestImportsAreListedLastAndCountForNothing(t *testing.T) {
 
 	s.keep(3*time.Hour, snapshot.Meta{EtcdUID: "e-1"})
 	taken := s.keep(2*time.Hour, snapshot.Meta{EtcdUID: "e-1"})
+	_, err := s.r.reconcile(t.Context(), reconcile.Request{NamespacedName: nightly}, &v1alpha1.EtcdBackup{})
+	must(t, err)
+	s.clock.SetTime(start.Add(7 * day)) // Until then, both stay as snapshots that were put back.
 	if status = s.expect(taken, recent, old); len(status.Snapshots) != 1 {
 		t.Errorf("with a snapshot that was taken, the status is %+v", status)
 	}

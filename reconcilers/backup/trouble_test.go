@@ -91,11 +91,12 @@ func (w *world) reschedule(schedule string) {
 func TestRestoreHoldsBackups(t *testing.T) {
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
 	w.to(12, 0)
+	w.put("etcd-20300101T000000Z.snapshot.age", "half")
+	w.touch("etcd-20300101T000000Z.snapshot.age", start)
 	w.reconcile()
 	w.mark()
 	w.put("etcd-restore.snapshot.age", "pinned")
 	w.put("etcd-restore-1a2b.snapshot.age", "pinned")
-	w.put("etcd-20300101T000000Z.snapshot.age", "half")
 	w.clock.SetTime(start.Add(72 * time.Hour))
 	w.aged()
 	w.touch("etcd-restore-1a2b.snapshot.age", w.clock.Now().Add(-25*time.Hour))
