@@ -3,6 +3,7 @@ package dial
 import (
 	"errors"
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -33,8 +34,12 @@ func TestConnectionToVanishedPeerEnds(t *testing.T) {
 	must(err)
 	dropAll := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
 	must(raw.Control(func(fd uintptr) {
-		must(unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, dropAll))
+		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, dropAll)
 	}))
+	if errors.Is(err, unix.EPERM) && os.Geteuid() != 0 {
+		t.Skip("this kernel lets only root filter a TCP socket")
+	}
+	must(err)
 
 	must(conn.SetDeadline(time.Now().Add(20 * time.Second)))
 	_, err = conn.Write([]byte("request"))

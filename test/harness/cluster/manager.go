@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"syscall"
@@ -25,6 +26,9 @@ var errEnded = errors.New("kube-controller-manager has ended")
 // runControllerManager starts it and waits for the first thing that it makes:
 // the default ServiceAccount.
 func (c *Cluster) runControllerManager(ctx context.Context) (*controllerManager, error) {
+	if err := shareVolumeDir(); err != nil {
+		return nil, err
+	}
 	path, err := c.reaper.watch(filepath.Join(c.assets, "kube-controller-manager"))
 	if err != nil {
 		return nil, err
@@ -50,6 +54,24 @@ func (c *Cluster) runControllerManager(ctx context.Context) (*controllerManager,
 		close(m.ended)
 	}()
 	return m, c.waitForManager(ctx, m)
+}
+
+// shareVolumeDir opens the hostpath provisioner's directory to all users. Its path is fixed, and the provisioner would
+// create it for the first user alone, such as root in a test on real nodes.
+func shareVolumeDir() error {
+	const dir = "/tmp/hostpath_pv"
+	err := os.Mkdir(dir, 0o700)
+	if err == nil {
+		return os.Chmod(dir, os.ModeSticky|os.ModePerm)
+	}
+	if errors.Is(err, os.ErrExist) {
+		const writable = 2
+		err = syscall.Access(dir, writable)
+	}
+	if err != nil {
+		return fmt.Errorf("create volumes in %s: %w; if another user's tests have left it, delete it", dir, err)
+	}
+	return nil
 }
 
 func (c *Cluster) managerFlags(kubeconfig string) []string {
