@@ -128,7 +128,7 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 	case e.Spec.Paused:
 		return "The Etcd is paused. Unset spec.paused first."
 	case s.ClusterID == "":
-		return "The Etcd has never formed a cluster. To start from a snapshot, create the Etcd with spec.etcd.restoreFrom."
+		return "The Etcd has never formed a cluster. To start from a backup, create the Etcd with target: {latest: true} in spec.etcd.restoreFrom."
 	case order.ClusterID != "" && order.ClusterID != s.ClusterID:
 		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. The operation may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
@@ -181,7 +181,7 @@ func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperati
 	case len(p.Silent) > 0:
 		return fmt.Sprintf("Unreachable members may have newer writes: %s. %s", strings.Join(p.Silent, ", "), wayOut)
 	case best.State != v1alpha1.DiskLog:
-		return "No member has any data left. Restore a snapshot instead."
+		return "No member has any data left. Restore the latest state of a backup instead, with --to-latest."
 	}
 	return ""
 }

@@ -108,9 +108,9 @@ type EtcdConfig struct {
 	// +optional
 	BootstrapWithExistingCluster *BootstrapWithExistingCluster `json:"bootstrapWithExistingCluster,omitempty"`
 
-	// restoreFrom creates this Etcd from a snapshot, with a new cluster ID. It
-	// can be added only at creation, and can be corrected until the cluster has
-	// formed. After that it has no effect.
+	// restoreFrom creates this Etcd from a backup, with a new cluster ID. It can be
+	// corrected until the cluster has formed. After that it has no effect, and can
+	// be added or changed for the case that the Etcd has to be created again.
 	// +optional
 	RestoreFrom *RestoreFrom `json:"restoreFrom,omitempty"`
 }

@@ -37,9 +37,10 @@ type RestoreFrom struct {
 	// +kubebuilder:validation:Pattern=`^[a-z0-9-]+/[a-z0-9-]+$`
 	SourceEtcd string `json:"sourceEtcd,omitempty"`
 
-	// allowOutdated restores the snapshot even if the store has newer snapshots
-	// of a later Etcd with this name. Without it, the Etcd waits in that case,
-	// because restoreFrom was probably left over from an earlier restore.
+	// allowOutdated restores the data even if an earlier Etcd with this name has
+	// left newer data, in this store or in that of one of this Etcd's EtcdBackups.
+	// Without it, the Etcd waits in that case, because restoreFrom was probably
+	// left over from an earlier restore.
 	// +optional
 	AllowOutdated bool `json:"allowOutdated,omitempty"`
 }
@@ -167,6 +168,43 @@ type Recovery struct {
 	// already, so that all members start together.
 	// +optional
 	Staged *Staging `json:"staged,omitempty"`
+
+	// origin becomes the Etcd's status.origin once a restore has replaced the data.
+	// +optional
+	Origin *DataOrigin `json:"origin,omitempty"`
+}
+
+// DataOrigin shows which data of earlier Etcds with the same name an Etcd lacks,
+// although nobody chose to leave that data out.
+type DataOrigin struct {
+	// empty is true if the Etcd started without data.
+	// +optional
+	Empty bool `json:"empty,omitempty"`
+
+	// rebuilds lists the last times that the data went through
+	// spec.etcd.restoreFrom, oldest first, at most 4.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=4
+	Rebuilds []Rebuild `json:"rebuilds,omitempty"`
+}
+
+// Rebuild is the creation of an Etcd from a backup. The Etcd lacks what earlier
+// Etcds with its name wrote between dataTime and time.
+type Rebuild struct {
+	// time is when the Etcd was restored.
+	// +required
+	Time metav1.Time `json:"time"`
+
+	// dataTime is the time of the last state that was restored, or left out on
+	// purpose. It is unset if the data is of an Etcd with another name.
+	// +optional
+	DataTime metav1.Time `json:"dataTime,omitzero"`
+
+	// revision is the etcd revision of that state.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	Revision int64 `json:"revision"`
 }
 
 // Staging describes the data that a restore builds beside the running members.

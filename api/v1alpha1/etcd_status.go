@@ -19,7 +19,7 @@ type EtcdStatus struct {
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
 	// joined the existing cluster as a voting member. ClusterShared, Paused,
 	// VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-	// Reconciling and Stalled are present only while True.
+	// DataOutdated, Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -163,6 +163,11 @@ type EtcdStatus struct {
 	// lineage records past restores and quorum recoveries, if any.
 	// +optional
 	Lineage *Lineage `json:"lineage,omitempty"`
+
+	// origin shows which data of earlier Etcds with this name the Etcd lacks. A
+	// quorum recovery keeps it, and a restore replaces it.
+	// +optional
+	Origin *DataOrigin `json:"origin,omitempty"`
 
 	// repair reports members with wrong data, and the recent automatic repairs.
 	// +optional

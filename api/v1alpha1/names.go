@@ -21,6 +21,9 @@ const (
 	// AnnotationAcknowledgeOverwrite on an Etcd ends the error ERR_DATA_OVERWRITTEN. The status
 	// gives the value, which is valid for one disagreement only.
 	AnnotationAcknowledgeOverwrite = "quorate.dev/acknowledge-overwrite"
+	// AnnotationAcknowledgeOutdated on an Etcd keeps its data, and ends the condition DataOutdated.
+	// The condition gives the value, which is not valid for a later Etcd.
+	AnnotationAcknowledgeOutdated = "quorate.dev/acknowledge-outdated"
 	// AnnotationDeleteOldData on an Etcd is a comma-separated list of names from
 	// status.lineage.oldData. The agents delete that data. Later data has other names.
 	AnnotationDeleteOldData = "quorate.dev/delete-old-data"

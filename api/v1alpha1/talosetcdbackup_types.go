@@ -353,6 +353,10 @@ type Snapshot struct {
 	// store. It is not deleted before that time, whatever the retention.
 	// +optional
 	KeptUntil *metav1.Time `json:"keptUntil,omitempty"`
+	// origin is the status.origin of an Etcd that had been restored or recovered
+	// when the snapshot was taken.
+	// +optional
+	Origin *DataOrigin `json:"origin,omitempty"`
 	// authenticationEnabled is true if the snapshot's metadata says that etcd
 	// required authentication. Older versions of Quorate did not record that.
 	// +optional

@@ -7,6 +7,8 @@ const (
 	ConditionMemberDisrupted = "MemberDisrupted"
 	// ConditionVotersAtRisk means that Raft may count other voters than the member list shows.
 	ConditionVotersAtRisk = "VotersAtRisk"
+	// ConditionDataOutdated means that spec.etcd.restoreFrom has left out data of an earlier Etcd with the same name.
+	ConditionDataOutdated = "DataOutdated"
 )
 
 // Reasons of the condition MemberDisrupted.
@@ -17,6 +19,14 @@ const (
 	ReasonEvicted = "Evicted"
 	// ReasonPreempted means that a pod had to make room for one of higher priority.
 	ReasonPreempted = "Preempted"
+)
+
+// Reasons of the condition DataOutdated.
+const (
+	// ReasonBackupHasOtherData means that one of the Etcd's backups has the data that was left out.
+	ReasonBackupHasOtherData = "BackupHasOtherData"
+	// ReasonBackupUnread means that one of the Etcd's backups has not been able to read its store yet.
+	ReasonBackupUnread = "BackupUnread"
 )
 
 // Reasons of the condition VotersAtRisk.

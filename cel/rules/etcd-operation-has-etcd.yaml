@@ -9,7 +9,7 @@ live:
 expression: |
   live.etcd != null
 message: >-
-  An operation on an Etcd that does not exist is refused. Check the name and the namespace. Recreate a deleted Etcd with spec.storage.adoptClusterID if its PVCs still exist, and otherwise with spec.etcd.restoreFrom. (etcd-operation-has-etcd)
+  An operation on an Etcd that does not exist is refused. Check the name and the namespace. Recreate a deleted Etcd with spec.storage.adoptClusterID if its PVCs still exist, and otherwise with spec.etcd.restoreFrom and the target latest. (etcd-operation-has-etcd)
 reason: FieldValueForbidden
 fieldPath: .spec.etcdRef
 layers: [webhook]

@@ -5,7 +5,7 @@ defaults:
   allow: [{verb: override, resource: etcds, name: orders}]
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-
-    An operation on an Etcd that does not exist is refused. Check the name and the namespace. Recreate a deleted Etcd with spec.storage.adoptClusterID if its PVCs still exist, and otherwise with spec.etcd.restoreFrom. (etcd-operation-has-etcd)
+    An operation on an Etcd that does not exist is refused. Check the name and the namespace. Recreate a deleted Etcd with spec.storage.adoptClusterID if its PVCs still exist, and otherwise with spec.etcd.restoreFrom and the target latest. (etcd-operation-has-etcd)
 cases:
 - name: it exists
   expect: allow

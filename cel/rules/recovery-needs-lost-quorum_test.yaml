@@ -22,5 +22,5 @@ cases:
   expect: allow
 - name: a missing Etcd is another rule's business
   live: {etcd: null}
-  message: An operation on an Etcd that does not exist is refused. Check the name and the namespace. Recreate a deleted Etcd with spec.storage.adoptClusterID if its PVCs still exist, and otherwise with spec.etcd.restoreFrom. (etcd-operation-has-etcd)
+  message: An operation on an Etcd that does not exist is refused. Check the name and the namespace. Recreate a deleted Etcd with spec.storage.adoptClusterID if its PVCs still exist, and otherwise with spec.etcd.restoreFrom and the target latest. (etcd-operation-has-etcd)
   expect: {verdict: deny, rule: etcd-operation-has-etcd}

@@ -1,12 +1,12 @@
 id: restore-from-at-creation
-doc: restoreFrom can be set only when the Etcd is created, and changed only until its cluster has formed.
+doc: restoreFrom can be added when the Etcd is created or after its cluster has formed, but not in between.
 resource: etcds
 expression: |
   !self.spec.?etcd.?restoreFrom.hasValue()
   || oldSelf.spec.?etcd.?restoreFrom.hasValue()
-    && (!oldSelf.?status.?clusterID.hasValue() || self.spec.etcd.restoreFrom == oldSelf.spec.etcd.restoreFrom)
+  || oldSelf.?status.?clusterID.hasValue()
 message: >-
-  Setting restoreFrom on an existing Etcd is refused: it would have no effect. Restore this Etcd with quorate restore etcd, or create a new Etcd. (restore-from-at-creation)
+  Adding restoreFrom while the cluster is forming is refused: its members may already be starting without data. To restore now, delete this Etcd and create it with restoreFrom. For a later rebuild, add the field once status.clusterID is set. (restore-from-at-creation)
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

@@ -2,19 +2,23 @@ rule: restore-from-at-creation
 defaults:
   old: {spec: {replicas: 3, etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, snapshot: etcd-20260131T020000Z.snapshot.age}}}, status: {clusterID: a1}}
   message: >-
-    Setting restoreFrom on an existing Etcd is refused: it would have no effect. Restore this Etcd with quorate restore etcd, or create a new Etcd. (restore-from-at-creation)
+    Adding restoreFrom while the cluster is forming is refused: its members may already be starting without data. To restore now, delete this Etcd and create it with restoreFrom. For a later rebuild, add the field once status.clusterID is set. (restore-from-at-creation)
 cases:
 - name: left as it is
   patch: {spec: {replicas: 5}}
   expect: allow
 - name: another snapshot
   patch: {spec: {etcd: {restoreFrom: {snapshot: etcd-20260201T020000Z.snapshot.age}}}}
-  expect: deny
+  expect: allow
 - name: corrected before the cluster has formed
   old: {status: null}
   patch: {spec: {etcd: {restoreFrom: {snapshot: etcd-20260201T020000Z.snapshot.age}}}}
   expect: allow
-- name: set later
+- name: added after the cluster has formed
+  old: {spec: {etcd: null}}
+  patch: {spec: {etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, target: {latest: true}}}}}
+  expect: allow
+- name: added while the cluster is forming
   old: {spec: {etcd: null}, status: null}
   patch: {spec: {etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, snapshot: etcd-20260131T020000Z.snapshot.age}}}}
   expect: deny
@@ -23,6 +27,10 @@ cases:
   expect: allow
 - name: the stored status counts, not the one that is sent
   raw: true
-  old: {spec: {etcd: {peerPort: 2380}}}
-  patch: {spec: {etcd: {restoreFrom: {snapshot: etcd-20260201T020000Z.snapshot.age}}}, status: null}
+  old: {spec: {etcd: {peerPort: 2380, restoreFrom: null}}, status: null}
+  patch: {spec: {etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, target: {latest: true}}}}, status: {clusterID: a1}}
   expect: deny
+- name: a forming cluster without the field
+  old: {spec: {etcd: null}, status: null}
+  patch: {spec: {replicas: 5}}
+  expect: allow

@@ -70,6 +70,8 @@ type Meta struct {
 	LongestLease int64 `json:"longestLease,omitempty"`
 	// Derived is set if the snapshot was built from another one. Time is then when it was built.
 	Derived *Derived `json:"derived,omitempty"`
+	// Origin is set if the Etcd may lack data of its predecessors, although its revision shows a restore. Older versions ignore it.
+	Origin *Origin `json:"origin,omitempty"`
 	// InParts is set for a safety snapshot that has no object yet. changes.Archive can open it. It is never stored.
 	InParts bool `json:"-"`
 	// Signature is that of Sign; empty in what older versions wrote, which did not sign.
@@ -84,6 +86,19 @@ type External struct {
 	// RaftTerm and RaftOffset were read before the snapshot. The offset is the Raft index minus the revision.
 	RaftTerm   uint64 `json:"raftTerm"`
 	RaftOffset int64  `json:"raftOffset"`
+}
+
+// Origin is the stored form of an Etcd's status.origin.
+type Origin struct {
+	Empty    bool      `json:"empty,omitempty"`
+	Rebuilds []Rebuild `json:"rebuilds,omitempty"`
+}
+
+// Rebuild is the stored form of an entry of status.origin.rebuilds.
+type Rebuild struct {
+	Time     time.Time `json:"time"`
+	DataTime time.Time `json:"dataTime,omitzero"`
+	Revision int64     `json:"revision"`
 }
 
 // Derived describes a snapshot that was built for a restore's target.

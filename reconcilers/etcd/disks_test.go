@@ -36,8 +36,13 @@ func TestRecordingsAreReadOnceNoDiskHasData(t *testing.T) {
 		f.state.ViewErr = errors.New("no leader")
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // No agent is contacted.
-		if noError(t, f.volumes.RecordDisks(ctx)); f.state.HasRecordedChanges != want {
-			t.Errorf("with a backup of %s, HasRecordedChanges is %t", of, !want)
+		if noError(t, f.volumes.RecordDisks(ctx)); (len(f.state.RestoreFlags) > 0) != want {
+			t.Errorf("with a backup of %s, the flags are %q", of, f.state.RestoreFlags)
+		}
+		f.volumes.Live = fake.NewClientBuilder().Build() // Its scheme has no EtcdBackups.
+		noError(t, f.volumes.RecordDisks(ctx))
+		if !slices.Contains(f.state.RestoreFlags, "--to-latest") {
+			t.Errorf("without a list of the backups, the flags are %q", f.state.RestoreFlags)
 		}
 	}
 }

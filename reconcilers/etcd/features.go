@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/integrity"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/maintenance"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/membership"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/origin"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/recovery"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/repair"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/reverted"
@@ -49,6 +50,7 @@ type features struct {
 
 	access      *access.Reconciler
 	adoption    *adoption.Reconciler
+	origin      *origin.Reconciler
 	reverted    *reverted.Reconciler
 	membership  *membership.Reconciler
 	workload    *workload.Reconciler
@@ -91,7 +93,7 @@ func (r *Reconciler) memoryOf(e *v1alpha1.Etcd) *memory {
 	}
 	m := &memory{uid: e.UID, apply: apply.Memory{}}
 	if earlier, ok := r.memories.Swap(client.ObjectKeyFromObject(e), m); ok {
-		earlier.(*memory).recovery.StopBuild()
+		earlier.(*memory).recovery.Stop()
 	}
 	return m
 }
@@ -121,6 +123,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		state: s, out: out, observe: observer, membership: members,
 		access:      &access.Reconciler{State: s, Out: out, Memory: &m.access, Observe: observer, Remote: etcd, Client: r.Client},
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
+		origin:      &origin.Reconciler{State: s, Out: out, Cache: r.Client, CanReadBackups: r.Recovery},
 		reverted:    &reverted.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Cache: r.Client, Live: r.Live, CanReadOperations: r.Recovery},
 		workload:    &workload.Reconciler{State: s, Out: out, Memory: &m.workload, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, RemoveNext: members.RemoveNext},
@@ -189,7 +192,7 @@ func (r *Reconciler) forget(ctx context.Context, etcd client.ObjectKey) (err err
 		err = r.newOperations().PauseAll(ctx, etcd)
 	}
 	if m, ok := r.memories.LoadAndDelete(etcd); ok {
-		m.(*memory).recovery.StopBuild()
+		m.(*memory).recovery.Stop()
 	}
 	r.canaries.Release(etcd)
 	r.collectors().Forget(etcd)

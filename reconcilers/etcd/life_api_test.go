@@ -133,6 +133,10 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 		for _, e := range all[*v1alpha1.Etcd](s) {
 			l.Items = append(l.Items, *e.DeepCopy())
 		}
+	case *v1alpha1.EtcdBackupList:
+		for _, b := range all[*v1alpha1.EtcdBackup](s) {
+			l.Items = append(l.Items, *b.DeepCopy())
+		}
 	case *v1alpha1.EtcdOperationList:
 		for _, op := range all[*v1alpha1.EtcdOperation](s) {
 			l.Items = append(l.Items, *op.DeepCopy())

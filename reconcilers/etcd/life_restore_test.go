@@ -82,6 +82,8 @@ type bucket struct {
 	// readOnly refuses uploads. stalls keeps uploads waiting until they are canceled, and stalled counts those.
 	readOnly, stalls atomic.Bool
 	stalled          atomic.Int32
+	// requests counts all requests.
+	requests atomic.Int32
 }
 
 func (l *life) withBackup() *bucket {
@@ -113,6 +115,7 @@ func (l *life) withBackup() *bucket {
 var archived = []byte("archived")
 
 func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	b.requests.Add(1)
 	content, found := b.objects.Load(path.Base(r.URL.Path))
 	switch {
 	case b.down.Load():

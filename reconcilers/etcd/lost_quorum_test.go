@@ -188,11 +188,21 @@ func (a onlyAgent) RoundTrip(request *http.Request) (*http.Response, error) {
 func TestAdvisedRestoreKeepsTheRecordedChanges(t *testing.T) {
 	for states, flags := range map[string]string{"empty empty empty": "--without-undo --to-latest", "up empty empty": "--recover-quorum"} {
 		f := withoutQuorum(states, nil)
-		f.state.HasRecordedChanges = true
+		f.state.RestoreFlags = []string{"--to-latest"}
 		noError(t, f.status.Update(t.Context()))
 		if got, want := f.state.Etcd.Status.RecoveryCommand, "quorate restore etcd main -n plant "+flags+" --override --follow"; got != want {
 			t.Errorf("%s: got %q, want %q", states, got, want)
 		}
+	}
+}
+
+func TestRefusedRestoreIsNotAdvised(t *testing.T) {
+	f := withoutQuorum("empty empty empty", nil)
+	f.state.RestoreObstacle = "The backup has two histories"
+	noError(t, f.status.Update(t.Context()))
+	command, message := f.out.Status.RecoveryCommand, f.out.Condition(v1alpha1.ConditionQuorate).Message
+	if command != "" || !strings.Contains(message, f.state.RestoreObstacle) {
+		t.Errorf("got the command %q, and the message %q", command, message)
 	}
 }
 

@@ -109,6 +109,7 @@ func (f *features) steps() []holdableStep {
 		step("record source", f.membership.RecordSource),                  // A join changes what counts as a scale-out.
 		step("record scale operation", f.membership.RecordScaleOperation), // Admission must see it before anything is done.
 		step("adopt cluster", f.adoption.AdoptCluster),                    // The creation has to be recorded first.
+		step("record empty start", f.origin.RecordEmptyStart),             // An adopted cluster is not empty.
 
 		// Observe etcd.
 		step("read members", f.observe.ReadMembers),                       // All later decisions use this list.
@@ -233,6 +234,7 @@ func (f *features) statusSteps() cycle.Steps {
 		{"record room", f.room.Record},                                // It measures again once that size has changed.
 		{"report overwrite", f.integrity.ReportOverwrite},             // Any other failure is more urgent.
 		{"report saved versions", f.snapshots.ReportSavedVersions},    // It ends with the acknowledgement.
+		{"report outdated data", f.origin.ReportOutdated},
 		{"update status", f.status.Update},
 		{"write status", f.out.WriteStatus}, // Events are sent only if this succeeds.
 	}

@@ -91,7 +91,7 @@ func precedes(s v1alpha1.Snapshot, t *v1alpha1.RestoreTarget) bool {
 // Bases returns the snapshots that were taken from the cluster, newest first. Unlike status.snapshots, they include first
 // parts: after a gap or a paused restore, a first part may be all that shows the cluster's state.
 func (v View) Bases() []v1alpha1.Snapshot {
-	bases := slices.DeleteFunc(v.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return !stored.KindOf(s).IsTaken() })
+	bases := slices.DeleteFunc(v.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return !stored.KindOf(s).IsTaken() || s.Concurrent })
 	slices.SortStableFunc(bases, func(a, b v1alpha1.Snapshot) int { return b.Time.Compare(a.Time.Time) })
 	return bases
 }
@@ -111,7 +111,7 @@ func (v View) EarlierBase(t *v1alpha1.RestoreTarget) (v1alpha1.Snapshot, bool) {
 }
 
 // CheckSuccessor fails if the state at a revision, which a snapshot leads to, is of
-// a cluster that has started empty in place of another one.
+// a cluster that has started empty, or with outdated data, in place of another one.
 func (v View) CheckSuccessor(s v1alpha1.Snapshot, revision int64) error {
 	refuse := func(earlier string, reached int64) error {
 		return &changes.SuccessorError{Snapshot: s.Name, Revision: max(revision, 1), EarlierSnapshot: earlier, EarlierRevision: reached}
@@ -120,7 +120,8 @@ func (v View) CheckSuccessor(s v1alpha1.Snapshot, revision int64) error {
 		if string(e.Snapshot) == s.Name && revision <= 1 {
 			return fmt.Errorf("this Etcd has no snapshot yet, and the data of its predecessor was recorded after the empty snapshot %s. Name that snapshot together with a target", s.Name)
 		}
-		if string(e.Snapshot) < s.Name && changes.LacksEarlierData(e.Revision, revision) {
+		isEmpty := changes.LacksEarlierData(e.Revision, changes.WithoutRecoveries(s.Origin, revision))
+		if string(e.Snapshot) < s.Name && (isEmpty || changes.IsLeftOut(s.Origin, e.Time.Time, e.Revision)) {
 			return refuse(string(e.Snapshot), e.Revision)
 		}
 	}

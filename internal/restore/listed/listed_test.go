@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 func at(minute int) metav1.Time { return metav1.Date(2030, 1, 2, 0, minute, 0, 0, time.UTC) }
@@ -100,5 +101,45 @@ func TestFirstPartShowsThatTheClusterStartedEmpty(t *testing.T) {
 		if err := view.CheckSuccessor(newest, revision); (err != nil) != isRefused {
 			t.Errorf("revision %d: got %v", revision, err)
 		}
+	}
+}
+
+func TestOriginShowsWhatARaisedRevisionHides(t *testing.T) {
+	rebuilt := func(data, minute int, revision int64) *v1alpha1.DataOrigin {
+		return &v1alpha1.DataOrigin{Rebuilds: []v1alpha1.Rebuild{{DataTime: at(data), Time: at(minute), Revision: revision}}}
+	}
+	view := View{&v1alpha1.TalosEtcdBackupStatus{EarlierEtcds: []v1alpha1.EarlierEtcd{{Snapshot: "10", Time: at(20), Revision: 90}}}}
+	for name, c := range map[string]struct {
+		origin    *v1alpha1.DataOrigin
+		isRefused bool
+	}{
+		"restored on purpose":         {nil, false},
+		"empty and recovered":         {&v1alpha1.DataOrigin{Empty: true}, true},
+		"older data":                  {rebuilt(5, 30, 50), true},
+		"older within the second":     {rebuilt(20, 30, 89), true},
+		"an idle predecessor":         {rebuilt(5, 30, 90), false},
+		"later data":                  {rebuilt(25, 30, 50), false},
+		"the predecessor was rebuilt": {rebuilt(5, 8, 50), false},
+	} {
+		err := view.CheckSuccessor(v1alpha1.Snapshot{Name: "40", Origin: c.origin}, snapshot.RevisionBump+1)
+		if (err != nil) != c.isRefused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestConcurrentSnapshotCountsOnlyIfNamed(t *testing.T) {
+	own := v1alpha1.Snapshot{Name: "20", Time: at(20), Revision: 20}
+	view := View{&v1alpha1.TalosEtcdBackupStatus{Snapshots: []v1alpha1.Snapshot{own}, OtherSnapshots: []v1alpha1.Snapshot{
+		{Name: "30", Time: at(30), Revision: 90, Concurrent: true}, {Name: "10", Time: at(10), Revision: 80, Concurrent: true},
+	}}}
+	for named, want := range map[v1alpha1.SnapshotName]string{"": "20", "30": "30"} {
+		base, spans := view.Base(&v1alpha1.RestoreTarget{Latest: true, BaseSnapshot: named}), view.Spans(string(named))
+		if base.Name != want || len(spans) != 1 {
+			t.Errorf("with the name %q: got base %s and spans %v", named, base.Name, spans)
+		}
+	}
+	if err := view.CheckSuccessor(own, own.Revision); err != nil {
+		t.Error(err)
 	}
 }

@@ -22,12 +22,12 @@ type Span struct {
 func (v View) Spans(base string) (spans []Span) {
 	for _, s := range v.AllSnapshots() {
 		isTaken := stored.KindOf(s).IsTaken()
-		if s.Name == base || base == "" && isTaken && !s.OfEarlierEtcd {
+		if s.Name == base || base == "" && isTaken && !s.OfEarlierEtcd && !s.Concurrent {
 			// The oldest revision is 0 if it is unknown, and the controller then finds out. An empty cluster is at revision 1.
 			held := v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}
 			isOpen := base != "" && isTaken && v.Continuous != nil &&
 				!slices.ContainsFunc(v.Continuous.Ranges, func(r v1alpha1.RestorableRange) bool { return !r.From.After(s.Time.Time) })
-			spans = append(spans, Span{RestorableRange: held, isOpen: isOpen || s.OfEarlierEtcd || v.isClockSetBack()})
+			spans = append(spans, Span{RestorableRange: held, isOpen: isOpen || s.OfEarlierEtcd || s.Concurrent || v.isClockSetBack()})
 		}
 	}
 	if v.Continuous == nil || base != "" && len(spans) == 0 {

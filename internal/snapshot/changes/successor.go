@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // fewWrites is how many revisions a new cluster can get from clients that merely reconnect.
@@ -22,7 +24,30 @@ func LacksEarlierData(earlier, revision int64) bool {
 // WritesUpTo returns a revision without what restores have added to it, which no successor could reach by writing.
 func WritesUpTo(revision int64) int64 { return revision % snapshot.RevisionBump }
 
-// SuccessorError refuses to choose the state of a cluster that has started empty in place of another one.
+// WithoutRecoveries returns the revision for LacksEarlierData. A quorum recovery raises the revision as a restore
+// does, but brings no data. origin may be nil.
+func WithoutRecoveries(origin *v1alpha1.DataOrigin, revision int64) int64 {
+	if origin != nil && origin.Empty {
+		return WritesUpTo(revision)
+	}
+	return revision
+}
+
+// IsLeftOut reports whether a rebuild has missed the last state of an earlier Etcd. origin may be nil.
+func IsLeftOut(origin *v1alpha1.DataOrigin, at time.Time, revision int64) bool {
+	if origin == nil || revision <= 1 {
+		return false
+	}
+	return slices.ContainsFunc(origin.Rebuilds, func(r v1alpha1.Rebuild) bool {
+		if at.Unix() == r.DataTime.Unix() { // A status has whole seconds.
+			return revision > r.Revision
+		}
+		// An idle cluster has the restored revision at later times too.
+		return revision != r.Revision && r.DataTime.Unix() < at.Unix() && at.Unix() <= r.Time.Unix()
+	})
+}
+
+// SuccessorError refuses to choose the state of a cluster that has started empty, or with outdated data, in place of another one.
 type SuccessorError struct {
 	// Snapshot leads to the successor's Revision, and EarlierSnapshot to the predecessor's EarlierRevision.
 	Snapshot, EarlierSnapshot string
@@ -44,7 +69,7 @@ func (e *SuccessorError) Error() string {
 // Is implements errors.Is.
 func (e *SuccessorError) Is(target error) bool { return target == ErrTarget }
 
-// CheckSuccessor returns a SuccessorError if latest has selected an empty successor, unless the target names its base.
+// CheckSuccessor returns a SuccessorError if latest has selected an empty or outdated successor, unless the target names its base.
 func (a Archive) CheckSuccessor(ctx context.Context, p Point, target v1alpha1.RestoreTarget) error {
 	if !target.Latest || target.BaseSnapshot != "" {
 		return nil
@@ -70,6 +95,12 @@ func (a Archive) ResolveForTalos(ctx context.Context, target v1alpha1.RestoreTar
 }
 
 func (x *Index) checkSuccessor(p Point) error {
+	origin := stored.OriginOf(p.Base)
+	for _, s := range x.lastStatesBeside(p.Base) {
+		if IsLeftOut(origin, s.Time, s.Revision) {
+			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: s.Base.Name, EarlierRevision: s.Revision}
+		}
+	}
 	for _, l := range slices.Backward(x.lives()) {
 		earlier := l.newestBackup()
 		if earlier == nil || !earlier.Time.Before(p.Base.Time) {
@@ -79,9 +110,19 @@ func (x *Index) checkSuccessor(p Point) error {
 		isRecreated := earlier.EtcdUID != p.Base.EtcdUID && (earlier.EtcdClusterID != p.Base.EtcdClusterID || earlier.External != nil)
 		// Talos has no UID, and keeps its cluster ID if it is bootstrapped again.
 		isSetBack := WritesUpTo(earlier.revision) > p.Revision && (p.Base.EtcdUID == "" || earlier.EtcdUID != p.Base.EtcdUID)
-		if isSetBack || isRecreated && LacksEarlierData(l.last, p.Revision) {
+		if isSetBack || isRecreated && LacksEarlierData(l.last, WithoutRecoveries(origin, p.Revision)) {
 			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: earlier.Name, EarlierRevision: l.last, sharesSource: earlier.source == sourceOf(&p.Base)}
 		}
 	}
 	return nil
+}
+
+// lastStatesBeside returns EarlierEtcds as the backup of a snapshot's Etcd lists them, so that a plan comes to the same verdict.
+func (x *Index) lastStatesBeside(m snapshot.Meta) []LastState {
+	l := Listing{earlier: map[sourceID]extent{}}
+	for _, n := range x.nodes {
+		l.addEarlier(*n.Segment)
+	}
+	others := Index{snapshots: x.snapshots, uid: OwnerOf(m).uid(), earlier: l.earlier}
+	return others.EarlierEtcds()
 }

@@ -96,11 +96,15 @@ func NextStep(s *state.Observed) Advice {
 		return Advice{Text: conclude("note that Quorate cannot recover this Etcd at present. " + blocked)}
 	}
 	args := []string{"quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, flag}
-	if order.Kind == v1alpha1.OperationRestore && s.HasRecordedChanges {
-		args = append(args, "--to-latest")
+	if order.Kind == v1alpha1.OperationRestore {
+		args = append(args, s.RestoreFlags...)
 	}
 	for _, name := range without {
 		args = append(args, "--without", name)
+	}
+	if order.Kind == v1alpha1.OperationRestore && s.RestoreObstacle != "" {
+		return Advice{Text: conclude(fmt.Sprintf("%s, choose the data first. %s. Add your choice to this command: %s",
+			way, s.RestoreObstacle, shell.Command(append(args, "--plan")...)))}
 	}
 	command, run := shell.Command(append(args, "--override", "--follow")...), "run"
 	if s.IsPaused() {

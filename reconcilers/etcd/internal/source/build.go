@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -21,12 +22,12 @@ const buildTimeout = 10 * time.Minute
 // build turns a target into a snapshot in the store. That outlasts a reconcile, so it runs in a goroutine of
 // its own, which uses nothing of the reconcile's state.
 type build struct {
-	archive    changes.Archive
+	repository backup.Repository
 	derivation changes.Derivation
 	target     v1alpha1.RestoreTarget
 	// merges names the snapshot whose parts are merged, instead of a target.
 	merges v1alpha1.SnapshotName
-	// newEtcd is nil for an operation.
+	// newEtcd is nil for an operation, and for a merge.
 	newEtcd *newEtcd
 	// startRevision is the revision at which the current data of an operation's Etcd began, and 0 for a new Etcd.
 	startRevision int64
@@ -102,7 +103,7 @@ func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 	}
 	b.update(func(s *buildState) { s.findings.MayOpen = point.MayOpen() })
 	b.update(func(s *buildState) { s.resolved, s.step = resolved.DeepCopy(), "" })
-	built, err := b.archive.Derive(ctx, point, b.derivation)
+	built, err := b.repository.Derive(ctx, point, b.derivation)
 	if errors.Is(err, store.ErrDenied) {
 		err = fmt.Errorf("the snapshot of %s has to be stored in the bucket, so a target needs credentials that can write there. "+
 			"With read-only credentials, name a snapshot instead, which leaves out the changes recorded after it: %w", resolved, err)
@@ -121,11 +122,11 @@ func (b *build) countLeases(resolved *v1alpha1.ResolvedTarget, d *snapshot.Deriv
 
 func (b *build) merge(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 	name := b.merges
-	parts, err := b.archive.ReadParts(ctx, string(name))
+	parts, err := b.repository.ReadParts(ctx, string(name))
 	if errors.Is(err, store.ErrNotFound) { // The backup has merged and deleted them.
 		err = nil
 	} else if err == nil {
-		_, err = b.archive.Merge(ctx, parts, b.derivation.Now)
+		_, err = b.repository.Merge(ctx, parts, b.derivation.Now)
 	}
 	if errors.Is(err, store.ErrDenied) {
 		err = fmt.Errorf("snapshot %s is still stored in parts, and merging them needs credentials that can write to the bucket. With read-only credentials, wait until its EtcdBackup has merged them: %w", name, err)
@@ -135,24 +136,21 @@ func (b *build) merge(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 
 // resolve returns the point to build, or else what an earlier build has stored.
 func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (point changes.Point, earlier *v1alpha1.ResolvedTarget, err error) {
-	var all changes.Snapshots
-	if b.newEtcd != nil {
-		if all, err = b.chooseSource(ctx); err != nil {
-			return point, nil, err
-		}
+	if b.newEtcd != nil && b.newEtcd.Store.Err != nil {
+		return point, nil, b.newEtcd.Store.Err
 	}
 	target := b.target
 	if known != nil {
 		target = v1alpha1.RestoreTarget{Revision: known.Revision, BaseSnapshot: known.BaseSnapshot}
 	}
-	switch m, found, err := b.archive.Find(ctx, b.derivation.Token); {
+	switch m, found, err := b.repository.Find(ctx, b.derivation.Token); {
 	case err != nil:
 		return point, nil, err
 	case found && known == nil:
 		known = changes.Point{Base: snapshot.Meta{Name: m.Derived.From}, Revision: m.Revision, Time: m.Derived.Time}.Resolved()
 		// The manager that built it has not reported its warnings. They are lost only if the base has expired since.
 		target.BaseSnapshot = known.BaseSnapshot
-		again, err := b.archive.Resolve(ctx, target)
+		again, err := b.repository.Resolve(ctx, target)
 		if err != nil && !errors.Is(err, changes.ErrTarget) {
 			return point, nil, err
 		}
@@ -166,9 +164,9 @@ func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (po
 		return point, earlier, nil
 	}
 	if b.newEtcd != nil {
-		point, err = b.resolveForNewEtcd(ctx, all)
+		point, err = b.resolveForNewEtcd(ctx)
 	} else {
-		point, err = Resolve(ctx, b.archive, target, b.startRevision)
+		point, err = Resolve(ctx, b.repository, target, b.startRevision)
 	}
 	return point, nil, err
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -78,6 +79,8 @@ type Source struct {
 
 	// Findings are set by Build.
 	Findings
+	// Origin is set by Floor, for spec.etcd.restoreFrom.
+	Origin *v1alpha1.DataOrigin
 }
 
 // Findings are what a build has learned beyond the resolved target.
@@ -106,9 +109,13 @@ func (v Verified) Link(ctx context.Context) (store.Link, error) {
 	return store.LinkTo(ctx, v.store, v.Name, store.LinkValidity)
 }
 
+func (v Verified) repository() backup.Repository {
+	return backup.OpenFor(v.Backup, v.store, backup.Keys{Key: v.key})
+}
+
 // named describes a snapshot in the same store.
 func (v Verified) named(ctx context.Context, name string) (snapshot.Meta, error) {
-	p, err := changes.Archive{Store: v.store, Key: v.key, Known: stored.KnownOf(v.Backup)}.Named(ctx, name)
+	p, err := v.repository().Named(ctx, name)
 	return p.Meta(), err
 }
 
@@ -123,7 +130,7 @@ func (r *Source) Verify(ctx context.Context) (Verified, error) {
 	e, name := r.State.Etcd, r.Snapshot
 	v.Meta, err = v.named(ctx, string(name))
 	_, release := desired.RequestedImage(r.State) // The new cluster starts with it, whatever the old one ran.
-	switch needs, owner := guard.ReleaseOf(v.ClusterVersion), ownerOf(v.Meta); {
+	switch needs, owner := guard.ReleaseOf(v.ClusterVersion), backup.EtcdOf(v.Meta); {
 	case errors.Is(err, store.ErrNotFound):
 		return v, fmt.Errorf("snapshot %s is %w in %s", name, ErrMissing, v.store.Place())
 	case errors.Is(err, snapshot.ErrUnproved):
@@ -144,11 +151,16 @@ func (r *Source) Verify(ctx context.Context) (Verified, error) {
 }
 
 // open returns the backup, its store and its key, without a snapshot.
-func (r *Source) open(ctx context.Context) (v Verified, err error) {
-	v.Backup, err = r.readBackup(ctx)
+func (r *Source) open(ctx context.Context) (Verified, error) {
+	b, err := r.readBackup(ctx)
 	if err != nil {
-		return v, err
+		return Verified{}, err
 	}
+	return r.openBackup(ctx, b)
+}
+
+func (r *Source) openBackup(ctx context.Context, b *v1alpha1.EtcdBackup) (v Verified, err error) {
+	v.Backup = b
 	v.key, err = stored.KeyOf(ctx, r.Live, v.Backup)
 	if err != nil {
 		return v, err
@@ -157,11 +169,15 @@ func (r *Source) open(ctx context.Context) (v Verified, err error) {
 	return v, err
 }
 
-// readBackup gives spec.etcd.restoreFrom the form of an EtcdBackup, which the functions that open stores and keys take.
+// asBackup gives a store the form of an EtcdBackup, which the functions that open stores and keys take.
+func (r *Source) asBackup(name string, at v1alpha1.ObjectStore, identity v1alpha1.LocalRef) *v1alpha1.EtcdBackup {
+	return &v1alpha1.EtcdBackup{ObjectMeta: r.State.Names.Meta(name), Spec: v1alpha1.EtcdBackupSpec{ObjectStore: at, IdentityRef: identity}}
+}
+
 func (r *Source) readBackup(ctx context.Context) (*v1alpha1.EtcdBackup, error) {
 	n := r.State.Names
 	if from := r.restoreFrom; from != nil {
-		return &v1alpha1.EtcdBackup{ObjectMeta: n.Meta("of restoreFrom"), Spec: v1alpha1.EtcdBackupSpec{ObjectStore: from.ObjectStore, IdentityRef: from.IdentityRef}}, nil
+		return r.asBackup("of restoreFrom", from.ObjectStore, from.IdentityRef), nil
 	}
 	b, err := cycle.Get[v1alpha1.EtcdBackup](ctx, r.Live, n.Key(r.backup))
 	if err == nil && (b == nil || b.Spec.EtcdRef.Name != n.Etcd.Name) {
@@ -171,8 +187,8 @@ func (r *Source) readBackup(ctx context.Context) (*v1alpha1.EtcdBackup, error) {
 }
 
 // Resolve finds the state that the target of an operation selects. It refuses a latest state that would undo a
-// restore, or is that of an empty successor. startRevision is the result of StartRevision.
-func Resolve(ctx context.Context, a changes.Archive, target v1alpha1.RestoreTarget, startRevision int64) (changes.Point, error) {
+// restore, or is that of an empty or outdated successor. startRevision is the result of StartRevision.
+func Resolve(ctx context.Context, a backup.Repository, target v1alpha1.RestoreTarget, startRevision int64) (changes.Point, error) {
 	a.AllowUndo = true
 	point, err := a.Resolve(ctx, target)
 	if err != nil {

@@ -27,8 +27,23 @@ type BuildError struct{ error }
 
 func (e BuildError) Unwrap() error { return e.error }
 
-// Memory has the build that runs in the background.
-type Memory struct{ build atomic.Pointer[build] }
+// Memory has the work that runs in the background.
+type Memory struct {
+	build  atomic.Pointer[build]
+	survey atomic.Pointer[survey]
+}
+
+// Stop cancels all work.
+func (m *Memory) Stop() {
+	m.StopBuild()
+	m.replaceSurvey(nil)
+}
+
+func (m *Memory) replaceSurvey(next *survey) {
+	if s := m.survey.Swap(next); s != nil {
+		s.cancel()
+	}
+}
 
 // StopBuild cancels the build of a target, if there is one.
 func (m *Memory) StopBuild() {
@@ -101,6 +116,9 @@ func (r *Source) retryBuild(b *build) {
 		if r.restoreFrom != nil { // It is retried for ever, so a build that always fails gets at most half of the time.
 			b.retryAt = b.retryAt.Add(now.Sub(b.began))
 		}
+		if b.newEtcd != nil {
+			b.retryAt = b.retryAt.Add(pauseAfter(b.newEtcd.Rebuild))
+		}
 	}
 	if !now.Before(b.retryAt) {
 		r.Memory.StopBuild()
@@ -120,13 +138,19 @@ func (r *Source) ensureBuild(ctx context.Context, b *build) (*build, error) {
 		return nil, err
 	}
 	s := r.State
-	b.archive, b.began = changes.ArchiveOf(opened.Backup, opened.store, opened.key, ""), s.Clock.Now()
+	b.repository, b.began = opened.repository(), s.Clock.Now()
 	b.derivation = changes.Derivation{Token: r.Token, Version: r.Version, Now: s.Clock.Now}
-	if from := r.restoreFrom; from != nil {
-		b.newEtcd = &newEtcd{name: s.Etcd.Namespace + "/" + s.Etcd.Name, source: from.SourceEtcd, allowOutdated: from.AllowOutdated, hasAuth: s.Names.Settings().Auth != nil}
-	} else {
-		b.archive.Owner.EtcdUID = string(s.Etcd.UID)
+	switch {
+	case r.restoreFrom == nil:
+		b.repository.Owner.EtcdUID = string(s.Etcd.UID)
 		b.startRevision = StartRevision(s.Etcd)
+	case b.merges == "":
+		rebuild, err := r.surveyStores(ctx)
+		if err != nil {
+			return nil, err
+		}
+		b.repository.Owner = rebuild.Store.Source
+		b.newEtcd = &newEtcd{Rebuild: rebuild, hasAuth: s.Names.Settings().Auth != nil}
 	}
 	lifetime, stop := context.WithCancel(r.Lifetime)
 	b.cancel = stop

@@ -55,8 +55,10 @@ type Observed struct {
 	// View is the linearizable member list. It is nil if no member runs, or if ViewErr says why there is none.
 	View    *etcdclient.View
 	ViewErr error
-	// HasRecordedChanges is set if a continuous backup has writes that no snapshot has. It is read only with status.disks.
-	HasRecordedChanges bool
+	// RestoreFlags make quorate restore etcd select the newest data, unless RestoreObstacle says why a person has to
+	// choose the data. Both are read only with status.disks.
+	RestoreFlags    []string
+	RestoreObstacle string
 	// Mountable names the unschedulable pods whose volume can be mounted on a ready node that would take them,
 	// apart from a cordon or a lack of room. It is read only with status.disks.
 	Mountable []string

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/disk"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
@@ -70,11 +71,11 @@ func history(ctx context.Context, etcd *etcdclient.Client, prefix string, revisi
 }
 
 func (j *job) readBackup(ctx context.Context) (*selection, error) {
-	archive, err := j.openArchive(ctx)
+	repository, err := j.openRepository(ctx)
 	if err != nil {
 		return nil, err
 	}
-	point, err := j.resolve(ctx, archive)
+	point, err := j.resolve(ctx, repository)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func (j *job) readBackup(ctx context.Context) (*selection, error) {
 		return nil, refuse("The source has changed: it was revision %d when the operation began, and is revision %d now.", known, point.Revision)
 	}
 	j.keys.Revision = point.Revision
-	path, erase, err := archive.Open(ctx, point)
+	path, erase, err := repository.Open(ctx, point)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +95,7 @@ func (j *job) readBackup(ctx context.Context) (*selection, error) {
 	return newSelection(ctx, j.Worker.Records(ctx, path, query))
 }
 
-func (j *job) openArchive(ctx context.Context) (a changes.Archive, _ error) {
+func (j *job) openRepository(ctx context.Context) (a backup.Repository, _ error) {
 	name := j.spec.BackupRef.Name
 	b, err := cycle.Get[v1alpha1.EtcdBackup](ctx, j.Live, client.ObjectKey{Namespace: j.op.Namespace, Name: name})
 	if err != nil {
@@ -111,12 +112,12 @@ func (j *job) openArchive(ctx context.Context) (a changes.Archive, _ error) {
 	if err != nil {
 		return a, err
 	}
-	a = changes.ArchiveOf(b, objects, key, "")
+	a = backup.OpenFor(b, objects, backup.Keys{Key: key})
 	a.Worker, a.Owner.EtcdUID = j.Worker, string(j.etcd.UID)
 	return a, nil
 }
 
-func (j *job) resolve(ctx context.Context, a changes.Archive) (changes.Point, error) {
+func (j *job) resolve(ctx context.Context, a backup.Repository) (changes.Point, error) {
 	if t := j.spec.Target; t != nil {
 		target := *t
 		if target.Latest && j.keys.Revision != 0 { // More has been recorded since the operation began.

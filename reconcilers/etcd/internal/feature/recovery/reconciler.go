@@ -162,7 +162,7 @@ func (r *Reconciler) run(ctx context.Context, facts *replacing.Facts) error {
 		r.Out.AgainWithin(left)
 	}
 	if j.kind == replacing.NoJob {
-		r.Memory.StopBuild()
+		r.Memory.Stop()
 	}
 	if d.Action == replacing.Wait {
 		err = j.reportWait(ctx, d)

@@ -173,6 +173,12 @@ func (r seeder) createPod(ctx context.Context, founder int) replacing.Result {
 	if err != nil {
 		return resultOfCheck(err)
 	}
+	if r.kind == replacing.RestoreFrom { // The reconcile that finds the pod's result does not read the store.
+		r.Out.Status.Recovery.Origin = r.source.Origin
+		if err := r.Out.WriteStatus(ctx); err != nil {
+			return resultOfCall(err)
+		}
+	}
 	if s.Names.HasOwnServiceAccount() {
 		if _, err := r.Apply.Apply(ctx, render.ServiceAccount(s.Names)); err != nil {
 			return resultOfWrite(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/backup"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -28,6 +29,7 @@ func (r steps) recordStopping(ctx context.Context) replacing.Result {
 	if r.chosen != nil {
 		recorded.ClusterVersion = v1alpha1.Release(guard.ReleaseOf(r.chosen.ClusterVersion).String())
 		recorded.SafetySnapshot = room.SafetySnapshot(r.State, op, r.chosen.Backup)
+		recorded.Origin = backup.RestoredOrigin(r.chosen.Meta)
 		r.warnOfAuthentication()
 	}
 	if r.source.Target != nil {
@@ -80,7 +82,8 @@ func (r steps) commit(ctx context.Context) replacing.Result {
 	if op := r.operation; op != nil {
 		status.Lineage.CompletedOperations = guard.WithCompleted(status.Lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
 	}
-	if r.kind != replacing.RecoverQuorum { // A quorum recovery keeps the data that may be wrong.
+	if r.kind != replacing.RecoverQuorum { // A quorum recovery keeps the data that may be wrong or outdated.
+		status.Origin = status.Recovery.Origin
 		status.Repair.OverwrittenDispute = metav1.Time{}
 	}
 	if wantsAuthentication(r.State) { // The new data has it enabled, so admission must keep spec.etcd.auth before any member answers.

@@ -1,12 +1,14 @@
 package volumes
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 func TestHasRecordedChanges(t *testing.T) {
@@ -25,6 +27,33 @@ func TestHasRecordedChanges(t *testing.T) {
 		backups[1].Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: c.ranges}
 		if got := hasRecordedChanges(backups); got != c.want {
 			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestSelectNewest(t *testing.T) {
+	taken := func(name string, hour int, undoOf string) v1alpha1.Snapshot {
+		return v1alpha1.Snapshot{Name: name, Time: metav1.Date(2030, 1, 2, hour, 0, 0, 0, time.UTC), Revision: 5, UndoOf: undoOf}
+	}
+	older, newer, safety := taken("a", 1, ""), taken("b", 2, ""), taken("b", 2, "rewind")
+	predecessor := []v1alpha1.EarlierEtcd{{Snapshot: "a", Revision: 90}}
+	for name, c := range map[string]struct {
+		snapshots       []v1alpha1.Snapshot
+		earlier         []v1alpha1.EarlierEtcd
+		startRevision   int64
+		flags, obstacle string
+	}{
+		"a snapshot":             {[]v1alpha1.Snapshot{older}, nil, 1, "", ""},
+		"a paused restore":       {[]v1alpha1.Snapshot{safety, older}, nil, 1, "--to-latest", ""},
+		"only the replaced data": {[]v1alpha1.Snapshot{safety}, nil, snapshot.RevisionBump, "", "No EtcdBackup"},
+		"an empty successor":     {[]v1alpha1.Snapshot{newer, older}, predecessor, 1, "--to-latest", "a for the predecessor's data"},
+		"only a predecessor":     {[]v1alpha1.Snapshot{older}, predecessor, 1, "--snapshot a --to-revision 90", ""},
+	} {
+		backups := make([]v1alpha1.EtcdBackup, 1)
+		backups[0].Status.Snapshots, backups[0].Status.EarlierEtcds = c.snapshots, c.earlier
+		flags, obstacle := selectNewest(backups, c.startRevision)
+		if strings.Join(flags, " ") != c.flags || !strings.Contains(obstacle, c.obstacle) || (obstacle == "") != (c.obstacle == "") {
+			t.Errorf("%s: got %q and %q", name, flags, obstacle)
 		}
 	}
 }

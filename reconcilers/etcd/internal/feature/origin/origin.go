@@ -1,0 +1,104 @@
+// Package origin records that an Etcd has started empty, and warns if spec.etcd.restoreFrom has left out data
+// that was not visible when the Etcd was created.
+package origin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Reconciler has the steps for one reconcile.
+type Reconciler struct {
+	State *state.Observed
+	Out   *state.Outcome
+	Cache client.Reader
+	// CanReadBackups is false if the manager cannot read EtcdBackups.
+	CanReadBackups bool
+}
+
+// RecordEmptyStart notes what the revision no longer shows after a quorum recovery.
+func (r *Reconciler) RecordEmptyStart(context.Context) error {
+	if s := r.State; !s.HasFormed() && !s.HasSource() && s.Names.Settings().RestoreFrom == nil {
+		r.Out.Status.Origin = &v1alpha1.DataOrigin{Empty: true}
+	}
+	return nil
+}
+
+// ReportOutdated sets the condition DataOutdated from the statuses of the Etcd's backups.
+func (r *Reconciler) ReportOutdated(ctx context.Context) error {
+	e := r.State.Etcd
+	if value := acknowledgement(e); value != "" && e.Annotations[v1alpha1.AnnotationAcknowledgeOutdated] == value {
+		r.Out.Status.Origin = nil
+	}
+	var backups v1alpha1.EtcdBackupList
+	if r.CanReadBackups && acknowledgement(e) != "" {
+		if err := r.Cache.List(ctx, &backups, client.InNamespace(e.Namespace)); err != nil {
+			return fmt.Errorf("list the EtcdBackups: %w", err)
+		}
+	}
+	slices.SortFunc(backups.Items, func(a, b v1alpha1.EtcdBackup) int { return strings.Compare(a.Name, b.Name) })
+	c := outdated(e, backups.Items)
+	if c.Reason == "" {
+		r.Out.RemoveConditions(v1alpha1.ConditionDataOutdated)
+		return nil
+	}
+	if c.Status == metav1.ConditionTrue && !r.State.IsTrue(v1alpha1.ConditionDataOutdated) {
+		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, c.Message)
+	}
+	r.Out.SetConditionStatus(v1alpha1.ConditionDataOutdated, c.Status, c.Reason, c.Message)
+	return nil
+}
+
+// acknowledgement returns the annotation's value, or "" without a rebuild. The time keeps an annotation
+// that was left in the manifest from acknowledging a later rebuild.
+func acknowledgement(e *v1alpha1.Etcd) string {
+	origin := e.Status.Origin
+	if origin == nil || len(origin.Rebuilds) == 0 {
+		return ""
+	}
+	return strconv.FormatInt(origin.Rebuilds[len(origin.Rebuilds)-1].Time.Unix(), 10)
+}
+
+// outdated returns the condition, which has no reason if nothing is wrong.
+func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Condition) {
+	for _, b := range backups {
+		if b.Spec.EtcdRef.Name != e.Name {
+			continue
+		}
+		for _, earlier := range b.Status.EarlierEtcds {
+			if !changes.IsLeftOut(e.Status.Origin, earlier.Time.Time, earlier.Revision) {
+				continue
+			}
+			annotation := v1alpha1.AnnotationAcknowledgeOutdated + "=" + acknowledgement(e)
+			return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonBackupHasOtherData, Message: fmt.Sprintf(
+				"This Etcd was created without the data of an earlier Etcd with its name, which EtcdBackup %s has up to revision %d (%s). "+
+					"To plan the restore of that data, run %q. To keep the current data instead, run %q, and then take a snapshot.",
+				b.Name, earlier.Revision, conditions.Time(earlier.Time.Time), earlier.RestoreCommand,
+				shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name, annotation))}
+		}
+		if isUnread(&b) {
+			c = metav1.Condition{Status: metav1.ConditionUnknown, Reason: v1alpha1.ReasonBackupUnread, Message: fmt.Sprintf(
+				"EtcdBackup %s cannot read its store, which may have newer data than this Etcd was created with. Check its Ready condition.", b.Name)}
+		}
+	}
+	return c
+}
+
+func isUnread(b *v1alpha1.EtcdBackup) bool {
+	reasons := []string{v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable, v1alpha1.ReasonIdentityUnusable}
+	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
+	return len(b.Status.Snapshots) == 0 && ready != nil && slices.Contains(reasons, ready.Reason)
+}
