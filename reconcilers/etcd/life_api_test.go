@@ -51,6 +51,8 @@ type apiStore struct {
 	spareNodes func() []corev1.Node
 	// writing is held by Create and Delete, which the reconciler calls for several pods at once.
 	writing sync.Mutex
+	// listsBackups is off by default, because a risky change would wait for a snapshot that nobody takes.
+	listsBackups bool
 }
 
 func keyOf(o client.Object, name string) string { return reflect.TypeOf(o).String() + "/" + name }
@@ -135,7 +137,9 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 		}
 	case *v1alpha1.EtcdBackupList:
 		for _, b := range all[*v1alpha1.EtcdBackup](s) {
-			l.Items = append(l.Items, *b.DeepCopy())
+			if s.listsBackups {
+				l.Items = append(l.Items, *b.DeepCopy())
+			}
 		}
 	case *v1alpha1.EtcdOperationList:
 		for _, op := range all[*v1alpha1.EtcdOperation](s) {

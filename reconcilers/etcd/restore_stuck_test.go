@@ -139,6 +139,7 @@ func TestRestoreWaitsForASafetySnapshotInProgress(t *testing.T) {
 func fromSnapshot(t *testing.T) (*life, *bucket) {
 	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: new(int32(3)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))}})
 	b := l.withBackup()
+	l.apiStore.listsBackups = true
 	l.edit(func(s *v1alpha1.EtcdSpec) {
 		s.Etcd.RestoreFrom = &v1alpha1.RestoreFrom{ObjectStore: b.spec, IdentityRef: b.spec.CredentialsRef, Snapshot: b.add(10, nil)}
 	})
