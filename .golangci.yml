@@ -86,6 +86,10 @@ linters:
         services:
           files: ["${config-path}/{reconcilers,webhooks,cel/suite}/**", "!$test"]
           deny: [*commands]
+        backup-controller:
+          files: ["!${config-path}/{cmd/quorate/internal/manager,reconcilers/backup,test}/**", "!$test"]
+          deny:
+            - {pkg: github.com/quorate/quorate/reconcilers/backup, desc: only the manager imports this controller; use internal/backup}
         talos-api:
           files: ["!${config-path}/{internal/talos,test}/**", "!$test"]
           deny:

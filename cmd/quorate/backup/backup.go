@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 // options are those that all commands on backups share.
@@ -31,7 +30,7 @@ type options struct {
 	stderr  func() io.Writer
 	// client is made from flags, and stores of it; a test sets all of these.
 	client    client.WithWatch
-	stores    backup.Stores
+	stores    func(context.Context, *v1alpha1.TalosEtcdBackup) (store.Store, error)
 	inspector stored.Inspector
 	now       func() time.Time
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/diff"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 type diffOptions struct {
@@ -99,14 +98,14 @@ func (w *workspace) newestTwo(ctx context.Context, name string) (older, newer st
 	if err := w.connectTo(ctx, name); err != nil {
 		return "", "", err
 	}
-	seen, err := backup.ReadProved(ctx, w.store, w.backup, w.keys)
+	newest, err := w.repository.SelectNewest(ctx, 2)
 	if err != nil {
 		return "", "", err
 	}
-	if len(seen.Whole) < 2 {
+	if len(newest) < 2 {
 		return "", "", fmt.Errorf("%s has fewer than two snapshots; to compare with an earlier revision, use --revision", name)
 	}
-	return seen.Whole[1].Name, seen.Whole[0].Name, nil
+	return newest[1].Base.Name, newest[0].Base.Name, nil
 }
 
 func (w *workspace) diff(ctx context.Context, out io.Writer, d diffOptions) error {

@@ -167,7 +167,7 @@ func (e *exportOptions) readKeys(path string, read func(string) ([]byte, error),
 // keysOfCluster returns the keys in the secrets bundle of a TalosEtcdBackup's cluster. Other sources have none.
 func (o *options) keysOfCluster(ctx context.Context, b v1alpha1.Backup) (export.Keyring, error) {
 	talos, ok := b.(*v1alpha1.TalosEtcdBackup)
-	if !ok || isFromStore(b) {
+	if !ok {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)

@@ -122,7 +122,7 @@ func (w *workspace) historyOfBackup(ctx context.Context, out io.Writer, s source
 	}
 	describeCoverage(w.stderr, covered, w.backup, target == nil || target.Latest, w.now())
 	t.summarize(w.stderr)
-	if b, isEtcd := w.backup.(*v1alpha1.EtcdBackup); isEtcd && !isFromStore(b) {
+	if b, isEtcd := w.backup.(*v1alpha1.EtcdBackup); isEtcd {
 		t.suggestRestore(w.stderr, b)
 	}
 	return nil

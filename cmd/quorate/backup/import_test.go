@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,11 +16,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 func TestImportWaitsForTheListing(t *testing.T) {
@@ -53,9 +55,10 @@ func TestImportIsVerifiedOnlyByName(t *testing.T) {
 	check(t, err)
 	keys := backup.Keys{Key: sample.Key("orders")}
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop"}, Spec: v1alpha1.EtcdBackupSpec{EtcdRef: v1alpha1.LocalRef{Name: "orders"}}}
+	w := &workspace{stderr: io.Discard, backup: b, repository: backup.OpenFor(b, s, keys)}
 	gives := func(want string, all bool, names ...string) {
 		t.Helper()
-		entries, err := chosen(t.Context(), s, b, keys, names, all)
+		entries, err := w.snapshotsToVerify(t.Context(), cmp.Or(names...), all)
 		var got []string
 		for _, e := range entries {
 			got = append(got, e.Name)
@@ -65,7 +68,7 @@ func TestImportIsVerifiedOnlyByName(t *testing.T) {
 		}
 	}
 	sample.Put(t, s, keys.Key, snapshot.Meta{Name: threeOClock, Namespace: "shop", Cluster: "orders"})
-	if _, err := chosen(t.Context(), s, b, keys, nil, false); !errors.Is(err, errNoSnapshot) {
+	if _, err := w.snapshotsToVerify(t.Context(), "", false); !errors.Is(err, backup.ErrNoSnapshot) {
 		t.Errorf("without a name: got %v", err)
 	}
 	gives(threeOClock, false, threeOClock)

@@ -19,8 +19,10 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/listed"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 func newListCommand(o *options) *cobra.Command {
@@ -49,7 +51,14 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	if all && len(args) > 0 {
 		return cli.UsageError(fmt.Errorf("a backup name cannot be combined with --all-namespaces"))
 	}
-	backups, namespace, err := o.backupsToList(cmd, args, all)
+	if o.offline.isSet() {
+		return o.listStore(cmd, ranges)
+	}
+	namespace, err := o.connect()
+	if err != nil {
+		return err
+	}
+	backups, err := o.backups(cmd.Context(), namespace, args, all)
 	if err != nil {
 		return err
 	}
@@ -60,12 +69,8 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 			fmt.Fprintf(cmd.ErrOrStderr(), "%s/%s: %s %s\n", b.GetNamespace(), b.GetName(), describeEarlier(b, e), e.RestoreCommand)
 		}
 	}
-	recordings := recordingsOf(backups, o.now())
-	if ranges {
-		return o.listRanges(cmd, recordings)
-	}
-	if o.output != "table" {
-		return cli.PrintData(cmd.OutOrStdout(), found, o.output)
+	if len(found) > 0 || ranges || o.output != "table" {
+		return o.printList(cmd, found, recordingsOf(backups, o.now()), ranges)
 	}
 	if len(backups) == 0 {
 		where := "namespace " + namespace + ". Try -n or -A."
@@ -75,13 +80,20 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 		fmt.Fprintln(cmd.ErrOrStderr(), "No EtcdBackup, ExternalEtcdBackup or TalosEtcdBackup found in "+where)
 		return nil
 	}
-	if len(found) == 0 {
-		resources := "etcdbackups,talosetcdbackups"
-		if slices.ContainsFunc(backups, isExternal) { // An older installation lacks the kind.
-			resources += "," + v1alpha1.ResourceExternalEtcdBackups
-		}
-		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe "+resources)
-		return nil
+	resources := "etcdbackups,talosetcdbackups"
+	if slices.ContainsFunc(backups, isExternal) { // An older installation lacks the kind.
+		resources += "," + v1alpha1.ResourceExternalEtcdBackups
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe "+resources)
+	return nil
+}
+
+func (o *options) printList(cmd *cobra.Command, found []operate.Snapshot, recordings []recording, ranges bool) error {
+	if ranges {
+		return o.listRanges(cmd, recordings)
+	}
+	if o.output != "table" {
+		return cli.PrintData(cmd.OutOrStdout(), found, o.output)
 	}
 	if err := writeSnapshots(cmd.OutOrStdout(), found, o.now()); err != nil || len(recordings) == 0 {
 		return err
@@ -90,18 +102,34 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	return writeRanges(cmd.ErrOrStderr(), cmd.ErrOrStderr(), recordings)
 }
 
-func (o *options) backupsToList(cmd *cobra.Command, args []string, all bool) (backups []v1alpha1.Backup, namespace string, err error) {
-	if o.offline.isSet() {
-		w := &workspace{options: o, stderr: cmd.ErrOrStderr()}
-		if err := w.connectToStore(cmd.Context()); err != nil {
-			return nil, "", err
-		}
-		return []v1alpha1.Backup{w.backup}, "", w.findEarlierHistories(cmd.Context())
+func (o *options) listStore(cmd *cobra.Command, ranges bool) error {
+	w := &workspace{options: o, stderr: cmd.ErrOrStderr()}
+	cluster, err := w.connectToStore(cmd.Context())
+	if err != nil {
+		return err
 	}
-	if namespace, err = o.connect(); err == nil {
-		backups, err = o.backups(cmd.Context(), namespace, args, all)
+	ctx, cancel := progress.WithTimeout(cmd.Context(), snapshot.DefaultTime)
+	defer cancel()
+	overview, err := cluster.Overview(ctx, o.offline.saveCommand)
+	if err != nil {
+		return err
 	}
-	return backups, namespace, err
+	owner := cluster.Owner
+	for _, e := range overview.Earlier {
+		fmt.Fprintf(w.stderr, "%s/%s: %s %s\n", owner.Namespace, unnamed, describeEarlierHistory(e), e.RestoreCommand)
+	}
+	var found []operate.Snapshot
+	for _, s := range overview.Snapshots {
+		found = append(found, operate.Snapshot{Namespace: owner.Namespace, Backup: unnamed, Cluster: owner.Cluster, Snapshot: s})
+	}
+	recordings := []recording{}
+	if len(w.ranges) > 0 {
+		recordings = append(recordings, recording{
+			Namespace: owner.Namespace, Backup: unnamed, Cluster: owner.Cluster, ContinuousStatus: v1alpha1.ContinuousStatus{Ranges: w.ranges},
+			Message: "The object store does not show whether the recording continues.",
+		})
+	}
+	return o.printList(cmd, found, recordings, ranges)
 }
 
 func isExternal(b v1alpha1.Backup) bool {
@@ -110,9 +138,13 @@ func isExternal(b v1alpha1.Backup) bool {
 
 // describeEarlier introduces e.RestoreCommand.
 func describeEarlier(b v1alpha1.Backup, e v1alpha1.EarlierEtcd) string {
-	if !isExternal(b) && !isFromStore(b) {
+	if !isExternal(b) {
 		return listed.DescribeEarlier(e)
 	}
+	return describeEarlierHistory(e)
+}
+
+func describeEarlierHistory(e v1alpha1.EarlierEtcd) string {
 	return fmt.Sprintf("The object store has an earlier history of this cluster, up to %s (revision %d). To save its last state, run:", conditions.Time(e.Time.Time), e.Revision)
 }
 

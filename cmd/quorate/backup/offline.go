@@ -13,20 +13,16 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
-	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/stored"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 const offlineHelp = `With --store instead of BACKUP, and --identity or --bundle, Kubernetes is not needed.
@@ -38,8 +34,6 @@ const (
 	// maxKeyFile is the limit of a Secret, in bytes.
 	maxKeyFile = 1 << 20
 )
-
-func isFromStore(b v1alpha1.Backup) bool { return b.GetName() == unnamed }
 
 // offlineOptions find a backup without Kubernetes.
 type offlineOptions struct {
@@ -154,119 +148,66 @@ func (o *offlineOptions) readKeys() (keys backup.Keys, _ error) {
 	return keys, err
 }
 
-// connectToStore makes up the backup, with its status, from what the store has.
-func (w *workspace) connectToStore(ctx context.Context) (err error) {
+// connectToStore finds the cluster that the flags mean.
+func (w *workspace) connectToStore(ctx context.Context) (*backup.Cluster, error) {
 	if err := cli.CheckOutput(w.output, cli.ListFormats); err != nil {
-		return err
+		return nil, err
 	}
-	if w.keys, err = w.offline.readKeys(); err != nil {
-		return cli.UsageError(fmt.Errorf("%s: %w", w.offline.keyFlag(), err))
+	keys, err := w.offline.readKeys()
+	if err != nil {
+		return nil, cli.UsageError(fmt.Errorf("%s: %w", w.offline.keyFlag(), err))
 	}
-	if w.store, err = w.offline.store.Open(); err != nil {
-		return err
+	objects, err := w.offline.store.Open()
+	if err != nil {
+		return nil, err
 	}
 	screen.Waiting(w.stderr, "Waiting for the object store")
 	ctx, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
 	defer cancel()
-	snapshots, err := w.snapshotsOfSource(ctx)
+	clusters, err := backup.Discover(ctx, objects, keys)
 	if err != nil {
-		return progress.Explain(ctx, err)
+		return nil, progress.Explain(ctx, w.offline.explainNoCluster(err))
 	}
-	w.backup = backupOf(snapshots)
-	return progress.Explain(ctx, w.archive().UseIndex(ctx, func(index *changes.Index) error {
-		if ranges := index.StatusRanges(); len(ranges) > 0 {
-			w.backup.BackupStatus().Continuous = &v1alpha1.ContinuousStatus{Ranges: ranges}
-		}
+	cluster, err := w.offline.sourceAmong(clusters)
+	if err != nil {
+		return nil, err
+	}
+	w.repository = cluster.Repository
+	w.repository.Scratch = w.dir
+	return cluster, progress.Explain(ctx, cluster.UseIndex(ctx, func(index *changes.Index) error {
+		w.ranges = index.StatusRanges()
 		// There is no condition to report these, and the newest snapshot may be among them.
 		warnOfProblems(w.stderr, index)
 		return nil
 	}))
 }
 
-// snapshotsOfSource returns the trusted snapshots of one cluster, oldest first. There is at least one.
-func (w *workspace) snapshotsOfSource(ctx context.Context) ([]snapshot.Meta, error) {
-	// Only a Talos cluster can have snapshots from before there were signatures.
-	found, err := changes.Archive{Store: w.store, Key: w.keys.Key, Known: snapshot.Known{Signed: w.keys.ClusterID == ""}}.AllSnapshots(ctx)
-	if err != nil {
-		return nil, err
-	}
-	clusters := map[string][]snapshot.Meta{}
-	for _, m := range found.Trusted {
-		if name := m.Namespace + "/" + m.Cluster; m.TalosClusterID == w.keys.ClusterID {
-			clusters[name] = append(clusters[name], m)
-		}
-	}
-	names, wanted := slices.Sorted(maps.Keys(clusters)), w.offline.source
+func (o *offlineOptions) sourceAmong(clusters map[string]*backup.Cluster) (*backup.Cluster, error) {
+	names := slices.Sorted(maps.Keys(clusters))
 	choices := "--source " + strings.Join(names, " or --source ")
 	switch {
-	case len(names) == 0 && len(found.Unreadable) > 0:
-		return nil, fmt.Errorf("the store refuses to give the metadata of %s; check that the credentials may read objects", found.Unreadable[0])
-	case len(names) == 0:
-		return nil, w.explainNoSnapshots(ctx)
-	case wanted == "" && len(names) > 1:
+	case o.source == "" && len(names) > 1:
 		return nil, cli.UsageError(fmt.Errorf("the store has snapshots of %d clusters; choose one with %s", len(names), choices))
-	case wanted != "" && clusters[wanted] == nil:
-		return nil, cli.UsageError(fmt.Errorf("the store has no snapshot of %s for this %s; use %s", wanted, w.offline.keyFlag(), choices))
+	case o.source != "" && clusters[o.source] == nil:
+		return nil, cli.UsageError(fmt.Errorf("the store has no snapshot of %s for this %s; use %s", o.source, o.keyFlag(), choices))
 	}
-	return clusters[cmp.Or(wanted, names[0])], nil
+	return clusters[cmp.Or(o.source, names[0])], nil
 }
 
-// explainNoSnapshots tells a wrong prefix from a wrong key.
-func (w *workspace) explainNoSnapshots(ctx context.Context) error {
-	objects, err := stored.ListObjects(ctx, w.store)
-	if err != nil {
+// explainNoCluster tells a wrong prefix from a wrong key.
+func (o *offlineOptions) explainNoCluster(err error) error {
+	none, is := errors.AsType[backup.NoClusterError](err)
+	switch {
+	case !is:
 		return err
+	case none.Snapshots == 0:
+		return fmt.Errorf("%s has no snapshots with their metadata; check that --store ends with the backup's prefix", o.store.Location)
 	}
-	count := min(len(objects.Metas), len(objects.Snapshots))
-	if count == 0 {
-		return fmt.Errorf("%s has no snapshots with their metadata; check that --store ends with the backup's prefix", w.offline.store.Location)
-	}
-	return fmt.Errorf("the store has %s, but none that is complete and was written with this %s", format.Count(count, "snapshot", "snapshots"), w.offline.keyFlag())
+	count := format.Count(none.Snapshots, "snapshot", "snapshots")
+	return fmt.Errorf("the store has %s, but none that is complete and was written with this %s", count, o.keyFlag())
 }
 
-// backupOf returns a backup that lists a cluster's snapshots. An external cluster is stored like an Etcd.
-func backupOf(snapshots []snapshot.Meta) v1alpha1.Backup {
-	name, cluster := metav1.ObjectMeta{Namespace: snapshots[0].Namespace, Name: unnamed}, v1alpha1.LocalRef{Name: snapshots[0].Cluster}
-	var b v1alpha1.Backup = &v1alpha1.EtcdBackup{ObjectMeta: name, Spec: v1alpha1.EtcdBackupSpec{EtcdRef: cluster}}
-	if snapshots[0].TalosClusterID != "" {
-		b = &v1alpha1.TalosEtcdBackup{ObjectMeta: name, Spec: v1alpha1.TalosEtcdBackupSpec{ClusterRef: cluster}}
-	}
-	status, currentUID := b.BackupStatus(), ""
-	for _, m := range slices.Backward(snapshots) {
-		s := stored.Listed(m)
-		if m.Kind().IsTaken() {
-			currentUID = cmp.Or(currentUID, m.EtcdUID)
-			s.OfEarlierEtcd = m.EtcdUID != currentUID
-		}
-		if m.Kind().IsTaken() && !s.FirstPart {
-			status.Snapshots = append(status.Snapshots, s)
-		} else {
-			status.OtherSnapshots = append(status.OtherSnapshots, s)
-		}
-	}
-	return b
-}
-
-// findEarlierHistories sets status.earlierEtcds of a backup that connectToStore has made up.
-func (w *workspace) findEarlierHistories(ctx context.Context) error {
-	archive, status := w.archive(), w.backup.BackupStatus()
-	bases := listed.Of(w.backup).Bases()
-	if !slices.ContainsFunc(bases, func(s v1alpha1.Snapshot) bool { return s.OfEarlierEtcd }) {
-		return nil
-	}
-	ctx, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
-	defer cancel()
-	newest, err := archive.Named(ctx, bases[0].Name)
-	if err != nil {
-		return err
-	}
-	archive.Owner.EtcdUID = newest.Base.EtcdUID
-	return archive.UseIndex(ctx, func(index *changes.Index) error {
-		for _, last := range index.EarlierEtcds() {
-			command := slices.Concat([]string{"quorate", "backup", "save"}, w.offline.given,
-				[]string{"--snapshot", last.Base.Name, "--revision", fmt.Sprint(last.Revision), "--output-file", "etcd.db"})
-			status.EarlierEtcds = append(status.EarlierEtcds, v1alpha1.EarlierEtcd{Time: metav1.NewTime(last.Time), Revision: last.Revision, RestoreCommand: shell.Command(command...)})
-		}
-		return nil
-	})
+func (o *offlineOptions) saveCommand(last changes.LastState) string {
+	return shell.Command(slices.Concat([]string{"quorate", "backup", "save"}, o.given,
+		[]string{"--snapshot", last.Base.Name, "--revision", fmt.Sprint(last.Revision), "--output-file", "etcd.db"})...)
 }

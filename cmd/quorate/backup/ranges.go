@@ -40,9 +40,7 @@ func recordingsOf(backups []v1alpha1.Backup, now time.Time) []recording {
 			Namespace: b.GetNamespace(), Backup: b.GetName(), Cluster: b.BackupSpec().ClusterRef.Name,
 			Message: "The manager has not started the recording.", ContinuousStatus: *cmp.Or(status.Continuous, &v1alpha1.ContinuousStatus{}),
 		}
-		if isFromStore(b) {
-			r.Message = "The object store does not show whether the recording continues."
-		} else if b.BackupSpec().Continuous == nil {
+		if b.BackupSpec().Continuous == nil {
 			r.Message = "Nothing is recorded, because spec.continuous is not set."
 		} else if c := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionRecording); c != nil {
 			r.Recording, r.Message = c.Status == metav1.ConditionTrue, c.Message

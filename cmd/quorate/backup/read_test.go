@@ -25,6 +25,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -32,7 +34,6 @@ import (
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testing/recorded"
 	"github.com/quorate/quorate/internal/testing/workertest"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 func TestMain(m *testing.M) { workertest.Main(m) }
@@ -104,7 +105,7 @@ func (w *backupWorld) storesFile(name, path string, revision int64) {
 func (w *backupWorld) owner() changes.Owner {
 	cluster := &v1alpha1.TalosCluster{}
 	check(w.t, w.api.Get(w.t.Context(), client.ObjectKey{Namespace: "factory", Name: "mill"}, cluster))
-	keys, err := backup.KeysOf(w.t.Context(), w.api, cluster)
+	keys, err := keyring.OfCluster(w.t.Context(), w.api, cluster)
 	check(w.t, err)
 	return changes.Owner{Namespace: "factory", Cluster: "mill", TalosClusterID: keys.ClusterID}
 }
@@ -439,16 +440,16 @@ func TestRevisionOfTwoEtcdsIsReadFromTheNewest(t *testing.T) {
 	check(t, err)
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop"}}
 	b.Spec.EtcdRef.Name, b.Status.Snapshots = "orders", []v1alpha1.Snapshot{{Name: threeOClock}}
-	w := &workspace{stderr: &bytes.Buffer{}, backup: b, store: objects, keys: backup.Keys{Key: sample.Key("orders")}}
+	w := &workspace{stderr: &bytes.Buffer{}, backup: b, repository: backup.OpenFor(b, objects, backup.Keys{Key: sample.Key("orders")})}
 	for name, id := range map[string]string{twoOClock: "e1", threeOClock: "e2"} {
 		at, _ := snapshot.ParseName(name)
-		sample.Put(t, objects, w.keys.Key, snapshot.Meta{Name: name, Time: at, Namespace: "shop", Cluster: "orders", EtcdUID: id, EtcdClusterID: id, OldestRevision: 1})
+		sample.Put(t, objects, w.repository.Key, snapshot.Meta{Name: name, Time: at, Namespace: "shop", Cluster: "orders", EtcdUID: id, EtcdClusterID: id, OldestRevision: 1})
 	}
 	target := v1alpha1.RestoreTarget{Revision: 3}
-	if _, err := w.archive().Resolve(t.Context(), target); !errors.Is(err, changes.ErrTarget) {
+	if _, err := w.repository.Resolve(t.Context(), target); !errors.Is(err, changes.ErrTarget) {
 		t.Fatalf("the revision is not ambiguous: %v", err)
 	}
-	if p, err := w.choose(t.Context(), "", &target); err != nil || p.Base.Name != threeOClock {
+	if p, err := w.choose(t.Context(), backup.Request{Target: &target}); err != nil || p.Base.Name != threeOClock {
 		t.Errorf("got %s and %v", p, err)
 	}
 }

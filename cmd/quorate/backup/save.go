@@ -7,26 +7,21 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/stored"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 const saveHelp = `Write a snapshot, a time or a revision as an ordinary snapshot file, and print the etcdutl
@@ -39,8 +34,6 @@ none of this, and keeps the history.
 
 The file is not encrypted, and only you can read it. Temporary files are written beside it,
 so its directory needs room for two copies. You need the same access as for quorate backup keys.`
-
-const flushInterval = 250 * time.Millisecond
 
 type saveOptions struct {
 	source
@@ -127,123 +120,34 @@ func (s saveOptions) checkPath() error {
 }
 
 func (w *workspace) save(ctx context.Context, s saveOptions) (saved, error) {
-	p, err := w.chooseToSave(ctx, s.source)
-	if err != nil {
-		return saved{}, err
-	}
-	floor, err := w.archive().RevisionFloor(ctx)
-	if err != nil {
-		return saved{}, fmt.Errorf("find the highest revision in the object store: %w", err)
-	}
-	raised := max(floor, changes.ListedFloor(w.backup.BackupStatus()), p.Revision) + snapshot.RevisionBump
-	fmt.Fprintf(w.stderr, "Saving %s.\n", p)
-	w.suggestLatest(s.source, p.Base)
-	screen.Waiting(w.stderr, "Waiting for the snapshot to be written")
-	f, err := w.buildToSave(ctx, p, s.raw)
-	if err != nil {
-		return saved{}, err
-	}
-	w.files = append(w.files, f.Erase)
-	result := saved{File: s.path, Snapshot: p.Base.Name, Revision: p.Revision, DataRevision: p.Revision, Commands: s.restoreCommands(f.Inspection, raised)}
-	path := f.Path
-	if !s.raw {
-		path, result.Revision = filepath.Join(w.dir, "raised.db"), raised
-		if _, err := w.worker.Reseal(ctx, f.Path, path, raised-f.Revision); err != nil {
-			return saved{}, err
-		}
-	}
-	if err := s.publish(path); err != nil {
-		return saved{}, err
-	}
-	for _, warning := range saveWarnings(p, f.Inspection) {
-		fmt.Fprintln(w.stderr, "Warning:", warning)
-	}
-	fmt.Fprintf(w.stderr, "Wrote %s at revision %d. The file is not encrypted.\n", s.path, result.Revision)
-	return result, nil
-}
-
-// chooseToSave is stricter than choose, because the file is meant to replace a cluster's data.
-func (w *workspace) chooseToSave(ctx context.Context, s source) (p changes.Point, _ error) {
 	target, err := s.target(w.now())
 	if err == nil {
 		err = w.connectTo(ctx, s.backup)
 	}
 	if err != nil {
-		return p, err
+		return saved{}, err
 	}
-	if target == nil && s.snapshot == "" {
-		p.Base, err = w.defaultSnapshot(ctx)
-	} else {
-		p, err = w.choose(ctx, s.snapshot, target)
-	}
-	if target == nil {
-		p = changes.PointOf(p.Base)
-	}
-	if err != nil || s.snapshot != "" || target != nil && !target.Latest {
-		return p, err
-	}
-	return p, w.checkNewest(ctx, p)
-}
-
-func (w *workspace) defaultSnapshot(ctx context.Context) (snapshot.Meta, error) {
-	entries, err := chosen(ctx, w.store, w.backup, w.keys, nil, true)
+	p, err := w.choose(ctx, backup.Request{Purpose: backup.ToSave, Snapshot: s.snapshot, Target: target})
 	if err != nil {
-		return snapshot.Meta{}, err
+		return saved{}, err
 	}
-	i := slices.IndexFunc(entries, func(e backup.Entry) bool { return e.Kind().MayBeDefault() })
-	if i < 0 {
-		return snapshot.Meta{}, fmt.Errorf("the store has only snapshots that have to be named, such as %s", entries[0].Name)
+	fmt.Fprintf(w.stderr, "Saving %s.\n", p)
+	w.suggestLatest(s.source, p.Base)
+	screen.Waiting(w.stderr, "Waiting for the snapshot to be written")
+	how := backup.SaveOptions{Raw: s.raw, Worker: w.worker, Publish: s.publish}
+	if w.backup != nil {
+		how.Floor = changes.ListedFloor(w.backup.BackupStatus())
 	}
-	return entries[i].Meta, nil
-}
-
-// checkNewest refuses what a restore would not choose by itself, in terms of this command's flags.
-func (w *workspace) checkNewest(ctx context.Context, p changes.Point) error {
-	latest := v1alpha1.RestoreTarget{Latest: true}
-	if p.CheckUndo(latest, 0) != nil {
-		return fmt.Errorf("the latest state is a safety snapshot, which has the data from before restore %s. To save it, replace --latest with --snapshot %s", p.Base.UndoOf, p.Base.Name)
-	}
-	err := w.archive().CheckSuccessor(ctx, p, latest)
-	if e, is := errors.AsType[*changes.SuccessorError](err); is {
-		return fmt.Errorf("the newest state is of a cluster that did not start with the data of its predecessor. "+
-			"For the predecessor's data, use --snapshot %s --revision %d. For the newest state, use --snapshot %s --revision %d", e.EarlierSnapshot, e.EarlierRevision, e.Snapshot, e.Revision)
-	}
-	return err
-}
-
-func (w *workspace) buildToSave(ctx context.Context, p changes.Point, raw bool) (f changes.File, _ error) {
-	archive := w.archive()
-	if !raw {
-		return archive.Build(ctx, p)
-	}
-	if !p.IsSnapshot() {
-		return archive.BuildWithHistory(ctx, p)
-	}
-	// The checksum shows that this is the file which the metadata describes, so it need not be read again.
-	named, err := archive.Named(ctx, p.Base.Name) // A listing drops the members.
+	f, err := w.repository.Save(ctx, p, how)
 	if err != nil {
-		return f, err
+		return saved{}, err
 	}
-	f.Inspection = snapshot.Inspection{Revision: p.Revision, Compacted: p.Base.OldestRevision, Members: named.Base.Members}
-	f.Path = filepath.Join(w.dir, "raw.db")
-	f.Erase = func() error { return os.Remove(f.Path) }
-	return f, w.downloadTo(ctx, f.Path, p.Base)
-}
-
-func (w *workspace) downloadTo(ctx context.Context, path string, m snapshot.Meta) error {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
+	for _, warning := range f.Warnings {
+		fmt.Fprintln(w.stderr, "Warning:", warning)
 	}
-	// The disk writes during the download, so that little is left for publish to wait for.
-	var flushes errgroup.Group
-	flushes.SetLimit(1)
-	ctx = progress.WithReports(ctx, flushInterval, func(progress.Report) { flushes.TryGo(file.Sync) })
-	to, err := disk.Sparing(file, m.PlainSize, math.MaxInt64)
-	if err == nil {
-		err = stored.WriteDescribed(ctx, w.store, w.keys.Key, m, to)
-	}
-	return errors.Join(err, flushes.Wait(), file.Close())
+	fmt.Fprintf(w.stderr, "Wrote %s at revision %d. The file is not encrypted.\n", s.path, f.Revision)
+	commands := s.restoreCommands(f.Content, f.StartRevision)
+	return saved{File: s.path, Snapshot: p.Base.Name, Revision: f.Revision, DataRevision: p.Revision, Commands: commands}, nil
 }
 
 // publish gives a complete file its name, once the file is on disk.
@@ -263,23 +167,6 @@ func (s saveOptions) publish(path string) error {
 		return err
 	}
 	return disk.Replace(path, s.path)
-}
-
-func saveWarnings(p changes.Point, found snapshot.Inspection) []string {
-	all := p.Warnings()
-	if p.Base.Signature == "" && !p.Base.InParts {
-		all = append(all, snapshot.UnsignedWarning)
-	}
-	if p.Base.WithoutQuorum() {
-		all = append(all, "The snapshot was taken without quorum, and may lack the latest writes.")
-	}
-	if p.Base.DataDisputed {
-		all = append(all, "The members had different data when the snapshot was taken, so its data may be wrong.")
-	}
-	if found.UnknownLeases > 0 {
-		all = append(all, fmt.Sprintf("The lifetime of %d of the leases is unknown, and was set to %d seconds.", found.UnknownLeases, found.UnknownLeaseTTL))
-	}
-	return all
 }
 
 // restoreCommands returns a command for each voter of a snapshot. The new cluster starts at raised or above.

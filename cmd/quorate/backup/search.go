@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -18,7 +19,6 @@ import (
 
 // searchBackup passes on the changes in all snapshots and segments of the period.
 func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTarget, h historyOptions, found func(changes.Change) error) (changes.Coverage, error) {
-	archive := w.archive()
 	reader := &snapshotReader{workspace: w}
 	defer reader.close()
 	search := changes.History{
@@ -28,7 +28,7 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 	listing, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
 	defer cancel()
 	if target != nil && !target.Latest {
-		end, err := w.resolve(listing, *target)
+		end, err := w.choose(listing, backup.Request{Target: target})
 		if err != nil {
 			return changes.Coverage{}, progress.Explain(listing, err)
 		}
@@ -36,18 +36,18 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 	}
 	var covered changes.Coverage
 	var err error
-	listErr := archive.UseIndex(listing, func(index *changes.Index) error {
-		if !isFromStore(w.backup) { // connectToStore has reported them.
+	listErr := w.repository.UseIndex(listing, func(index *changes.Index) error {
+		if w.backup != nil { // connectToStore has reported them.
 			warnOfProblems(w.stderr, index)
 		}
-		covered, err = archive.Search(ctx, index, search)
+		covered, err = w.repository.Search(ctx, index, search)
 		return nil
 	})
 	if listErr != nil {
 		return changes.Coverage{}, progress.Explain(listing, listErr)
 	}
 	if err == nil && covered.Revision == 0 {
-		err = errNoSnapshot
+		err = backup.ErrNoSnapshot
 	}
 	return covered, err
 }
@@ -63,7 +63,10 @@ func warnOfProblems(w io.Writer, index *changes.Index) {
 
 // defaultPeriod keeps a search from downloading every snapshot of a long retention.
 func defaultPeriod(b v1alpha1.Backup) time.Duration {
-	return max(cmp.Or(b.BackupSpec().Continuous, &v1alpha1.ContinuousBackup{}).Window.Duration, v1alpha1.DefaultContinuousWindow)
+	if b == nil || b.BackupSpec().Continuous == nil {
+		return v1alpha1.DefaultContinuousWindow
+	}
+	return max(b.BackupSpec().Continuous.Window.Duration, v1alpha1.DefaultContinuousWindow)
 }
 
 // snapshotReader keeps only the last snapshot on disk.
@@ -102,7 +105,7 @@ func describeCoverage(w io.Writer, c changes.Coverage, b v1alpha1.Backup, reache
 		fmt.Fprintf(w, " (%s)", conditions.Time(c.Time))
 	}
 	fmt.Fprint(w, ".")
-	if reachesEnd && !isFromStore(b) {
+	if reachesEnd && b != nil {
 		fmt.Fprint(w, " To include later changes, first run: "+shell.Command("quorate", "backup", "now", b.GetName(), "-n", b.GetNamespace()))
 	}
 	fmt.Fprintln(w)

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
@@ -19,15 +18,14 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
-	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
-	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 const sourceHelp = `Without SNAPSHOT, the newest snapshot is read, or one that holds --revision. With a continuous
@@ -135,7 +133,7 @@ type opened struct {
 	// name is the snapshot's, or the path that the user gave.
 	name, path string
 	revision   int64
-	// backup is nil for a file.
+	// backup is nil for a file, and with --store.
 	backup v1alpha1.Backup
 	worker *snapshot.Worker
 	// held is known once records has returned its first record, or has ended.
@@ -185,10 +183,11 @@ type workspace struct {
 	// paths has the plain file of each snapshot, so that none is downloaded or unpacked twice.
 	paths map[string]string
 
-	// The fields below are set by connectTo.
-	backup v1alpha1.Backup
-	store  store.Store
-	keys   backup.Keys
+	// The fields below are set by connectTo. With --store, backup is nil.
+	backup     v1alpha1.Backup
+	repository backup.Repository
+	// ranges are those of the recorded changes, newest first.
+	ranges []v1alpha1.RestorableRange
 }
 
 // inWorkspace calls use with a new workspace, and removes it on every exit that a process can handle.
@@ -274,11 +273,12 @@ func (w *workspace) openFile(ctx context.Context, path string, f *opened) error 
 
 // connectTo finds a backup, its store and its keys.
 func (w *workspace) connectTo(ctx context.Context, name string) error {
-	if w.store != nil {
+	if w.repository.Store != nil {
 		return nil
 	}
 	if w.offline.isSet() {
-		return w.connectToStore(ctx)
+		_, err := w.connectToStore(ctx)
+		return err
 	}
 	namespace, err := w.connect()
 	if err != nil {
@@ -287,9 +287,17 @@ func (w *workspace) connectTo(ctx context.Context, name string) error {
 	if w.backup, err = w.get(ctx, namespace, name); err != nil {
 		return err
 	}
-	w.store, w.keys, err = w.options.open(ctx, w.backup)
+	objects, keys, err := w.options.open(ctx, w.backup)
+	if err != nil {
+		return err
+	}
+	w.repository = backup.OpenFor(w.backup, objects, keys)
+	w.repository.Scratch = w.dir
+	if continuous := w.backup.BackupStatus().Continuous; continuous != nil {
+		w.ranges = continuous.Ranges
+	}
 	screen.Waiting(w.stderr, "Waiting for the object store")
-	return err
+	return nil
 }
 
 func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
@@ -302,7 +310,7 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	}
 	limited, cancel := progress.WithTimeout(ctx, downloadPatience)
 	defer cancel()
-	p, err := w.choose(limited, s.snapshot, target)
+	p, err := w.choose(limited, backup.Request{Snapshot: s.snapshot, Target: target})
 	if err != nil {
 		return progress.Explain(limited, err)
 	}
@@ -333,8 +341,9 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 
 // suggestLatest says so if the default snapshot is not the newest state.
 func (w *workspace) suggestLatest(s source, m snapshot.Meta) {
-	if recorded, _ := listed.Of(w.backup).NewestRange(); s.isAtEnd() && s.snapshot == "" && recorded.ToRevision > m.Revision {
-		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", m.Revision, recorded.ToRevision, s.flagPrefix)
+	if s.isAtEnd() && s.snapshot == "" && len(w.ranges) > 0 && w.ranges[0].ToRevision > m.Revision {
+		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n",
+			m.Revision, w.ranges[0].ToRevision, s.flagPrefix)
 	}
 }
 
@@ -345,55 +354,36 @@ func (w *workspace) download(ctx context.Context, p changes.Point) (path string,
 	}
 	ctx, cancel := progress.WithTimeout(ctx, patience)
 	defer cancel()
-	path, erase, err = w.archive().Open(ctx, p)
+	path, erase, err = w.repository.Open(ctx, p)
 	return path, erase, progress.Explain(ctx, err)
 }
 
-func (w *workspace) archive() changes.Archive {
-	a := changes.ArchiveOf(w.backup, w.store, w.keys.Key, w.keys.ClusterID)
-	a.Scratch, a.AllowUndo = w.dir, true
-	if isFromStore(w.backup) { // Its status knows nothing that the store does not.
-		a.Recorded = changes.Recorded{}
+// choose asks the repository, and explains its answer in terms of the command's flags.
+func (w *workspace) choose(ctx context.Context, q backup.Request) (changes.Point, error) {
+	s, err := w.repository.Select(ctx, q)
+	if s.WasAmbiguous {
+		fmt.Fprintf(w.stderr, "Warning: several clusters of this name had revision %d. "+
+			"Using the newest; for an earlier one, name one of its snapshots.\n", q.Target.Revision)
 	}
-	return a
+	if errors.As(err, new(backup.UndoError)) {
+		return s.Point, fmt.Errorf("the latest state is a safety snapshot, which has the data from before restore %s. "+
+			"To save it, replace --latest with --snapshot %s", s.Base.UndoOf, s.Base.Name)
+	}
+	return s.Point, w.explainRefusal(err)
 }
 
-// choose finds a target as a restore would. Without one, it returns the named or the newest snapshot.
-func (w *workspace) choose(ctx context.Context, name string, target *v1alpha1.RestoreTarget) (changes.Point, error) {
-	if target != nil && name == "" {
-		return w.resolve(ctx, *target)
+func (w *workspace) explainRefusal(err error) error {
+	if e, is := errors.AsType[*changes.SuccessorError](err); is {
+		return fmt.Errorf("the newest state is of a cluster that did not start with the data of its predecessor. "+
+			"For the predecessor's data, use --snapshot %s --revision %d. For the newest state, use --snapshot %s --revision %d",
+			e.EarlierSnapshot, e.EarlierRevision, e.Snapshot, e.Revision)
 	}
-	entries, err := chosen(ctx, w.store, w.backup, w.keys, strings.Fields(name), false)
+	isUnknownName := errors.As(err, new(backup.UnusableError)) && errors.Is(err, backup.ErrNoSnapshot)
 	switch {
-	case err != nil:
-		return changes.Point{}, err
-	case target == nil:
-		return changes.Point{Base: entries[0].Meta}, nil
-	case target.Revision > 0 && target.Revision <= entries[0].Revision:
-		return changes.Point{Base: entries[0].Meta, Revision: target.Revision}, nil
+	case !isUnknownName:
+		return err
+	case w.backup == nil:
+		return fmt.Errorf("%w; --store replaces the argument BACKUP, and quorate backup list with the same flags lists the snapshots", err)
 	}
-	return w.archive().Resolve(ctx, *target)
-}
-
-// resolve prefers the newest Etcd if several of one name had a revision, as a restore does.
-func (w *workspace) resolve(ctx context.Context, target v1alpha1.RestoreTarget) (changes.Point, error) {
-	archive := w.archive()
-	p, refusal := archive.Resolve(ctx, target)
-	snapshots := listed.Of(w.backup).Bases()
-	if !errors.Is(refusal, changes.ErrTarget) || len(snapshots) == 0 {
-		return p, refusal
-	}
-	newest, err := archive.Named(ctx, snapshots[0].Name)
-	if err != nil || newest.Base.EtcdUID == "" {
-		return p, refusal
-	}
-	archive.Owner.EtcdUID = newest.Base.EtcdUID
-	p, err = archive.Resolve(ctx, target)
-	if errors.Is(err, changes.ErrTarget) { // Only the first refusal describes every history.
-		return p, refusal
-	}
-	if err == nil && target.Revision > 0 {
-		fmt.Fprintf(w.stderr, "Warning: several clusters of this name had revision %d. Using the newest; for an earlier one, name one of its snapshots.\n", target.Revision)
-	}
-	return p, err
+	return fmt.Errorf("%w; to list the snapshots, run: %s", err, shell.Command("quorate", "backup", "list", w.backup.GetName()))
 }

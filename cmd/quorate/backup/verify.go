@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,20 +14,15 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/reconcilers/backup"
 )
 
-var (
-	errUnproved   = errors.New("a snapshot cannot be restored")
-	errNoSnapshot = errors.New("the store has no complete snapshot of the cluster")
-)
+var errUnproved = errors.New("a snapshot cannot be restored")
 
 // proof is what came of looking at one snapshot.
 type proof struct {
@@ -75,20 +71,19 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 	if v.all && len(args) > 1 {
 		return cli.UsageError(errors.New("a snapshot name cannot be combined with --all"))
 	}
-	ctx, w := cmd.Context(), &workspace{options: o, stderr: cmd.ErrOrStderr()}
+	ctx, w := cmd.Context(), &workspace{options: o, dir: v.scratch, stderr: cmd.ErrOrStderr()}
 	if err := w.connectTo(ctx, args[0]); err != nil {
 		return err
 	}
-	entries, err := chosen(ctx, w.store, w.backup, w.keys, args[1:], v.all)
+	entries, err := w.snapshotsToVerify(ctx, cmp.Or(args[1:]...), v.all)
 	if err != nil {
 		return err
 	}
-	archive, proofs := w.archive(), []proof{}
-	archive.Scratch = v.scratch
+	proofs := []proof{}
 	for _, e := range entries {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Reading %s, %d bytes.\n", e.Name, e.Size)
 		screen.Waiting(cmd.ErrOrStderr(), "Waiting for "+e.Name+" to be downloaded and verified")
-		proofs = append(proofs, o.prove(ctx, archive, e))
+		proofs = append(proofs, w.prove(ctx, e))
 	}
 	if err := o.printProofs(cmd.OutOrStdout(), proofs); err != nil {
 		return err
@@ -102,7 +97,7 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 func (o *options) open(ctx context.Context, b v1alpha1.Backup) (store.Store, backup.Keys, error) {
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
-	keys, err := backup.KeysOfBackup(ctx, o.client, b)
+	keys, err := keyring.OfBackup(ctx, o.client, b)
 	if err != nil {
 		return nil, backup.Keys{}, err
 	}
@@ -114,55 +109,16 @@ func (o *options) open(ctx context.Context, b v1alpha1.Backup) (store.Store, bac
 	return s, keys, err
 }
 
-// chosen are the entries to look at, of the cluster of a secrets bundle.
-func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.Keys, names []string, all bool) ([]backup.Entry, error) {
-	seen, err := backup.ReadProved(ctx, s, b, keys)
-	if err != nil {
-		return nil, err
+func (w *workspace) snapshotsToVerify(ctx context.Context, name string, all bool) ([]snapshot.Meta, error) {
+	if all {
+		return w.repository.SelectAll(ctx)
 	}
-	unproved := slices.IndexFunc(seen.Unproved, func(u backup.Unproved) bool { return slices.Contains(names, u.Name) })
-	listed := slices.Concat(seen.Whole, seen.NotTaken)
-	switch {
-	case unproved >= 0:
-		return nil, fmt.Errorf("the metadata of snapshot %s cannot be trusted: %w", names[0], seen.Unproved[unproved].Why)
-	case len(listed) == 0:
-		return nil, errNoSnapshot
-	case all:
-		return listed, nil
-	case len(names) == 0 && len(seen.Whole) == 0:
-		return nil, fmt.Errorf("%w; an imported or derived snapshot or a first part has to be named, such as %s", errNoSnapshot, listed[0].Name)
-	case len(names) == 0:
-		return seen.Whole[:1], nil
-	}
-	i := slices.IndexFunc(listed, func(e backup.Entry) bool { return e.Name == names[0] })
-	if i < 0 && isFromStore(b) {
-		return nil, fmt.Errorf("%w named %s; --store replaces the argument BACKUP, and quorate backup list with the same flags lists the snapshots", errNoSnapshot, names[0])
-	}
-	if i < 0 {
-		return nil, fmt.Errorf("%w named %s; to list the snapshots, run: %s", errNoSnapshot, names[0], shell.Command("quorate", "backup", "list", b.GetName()))
-	}
-	return listed[i : i+1], nil
+	p, err := w.choose(ctx, backup.Request{Snapshot: name})
+	return []snapshot.Meta{p.Base}, err
 }
 
-// inspect opens a snapshot, and compares it with its metadata.
-func (o *options) inspect(ctx context.Context, a changes.Archive, m snapshot.Meta) (snapshot.Inspection, error) {
-	if m.InParts {
-		f, err := a.Build(ctx, changes.PointOf(m))
-		if err != nil {
-			return snapshot.Inspection{}, err
-		}
-		return f.Inspection, f.Erase()
-	}
-	found, err := stored.Prove(ctx, a.Store, a.Key, o.inspector, a.Scratch, m.Name)
-	// Older versions wrote a lower revision where the last one was compacted.
-	if err == nil && (found.Sum != m.PlainSum || found.Revision != max(m.Revision, found.Compacted)) {
-		err = fmt.Errorf("%w: its checksum or revision does not match its metadata", snapshot.ErrDamaged)
-	}
-	return found, err
-}
-
-func (o *options) prove(ctx context.Context, a changes.Archive, e backup.Entry) proof {
-	found, err := o.inspect(ctx, a, e.Meta)
+func (w *workspace) prove(ctx context.Context, e snapshot.Meta) proof {
+	found, err := w.repository.Inspect(ctx, w.inspector, e)
 	if err != nil {
 		return proof{Snapshot: e.Name, Message: err.Error()}
 	}

@@ -155,9 +155,11 @@ func (f *facts) gather(ctx context.Context, kube client.Reader, s preflight.Sour
 func (f *facts) skipUnusable(ctx context.Context, s preflight.Sources) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	for i, candidate := range defaults(f.backup) {
+	for left := slices.Clone(f.backup.Status.Snapshots); len(left) > 0; {
+		candidate := defaultAmong(left)
+		left = slices.DeleteFunc(left, func(s v1alpha1.Snapshot) bool { return s.Name == candidate.Name })
 		_, err := s.ReadMeta(ctx, f.backup, candidate.Name)
-		if err == nil && i > 0 {
+		if err == nil && candidate.Name != f.snapshot.Name {
 			f.gone, f.snapshot = f.snapshot.Name, candidate
 		}
 		if !errors.Is(err, store.ErrNotFound) && !errors.Is(err, snapshot.ErrUnproved) {

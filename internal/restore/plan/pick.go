@@ -84,7 +84,7 @@ func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot
 		if len(b.Status.Snapshots) == 0 {
 			return s, choicef("TalosEtcdBackup %s has no snapshots yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
 		}
-		s = defaults(b)[0]
+		s = defaultAmong(b.Status.Snapshots)
 		if err := listed.Of(b).CheckSuccessor(s, s.Revision); err != nil {
 			return s, choice(err.Error())
 		}
@@ -100,18 +100,12 @@ func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot
 	return v1alpha1.Snapshot{Name: name, Time: metav1.NewTime(taken)}, nil
 }
 
-// defaults are the snapshots that are restored without being named, the newest first. One that a
-// restore took before it began has what somebody wanted to be rid of, so those come last.
-func defaults(b *v1alpha1.TalosEtcdBackup) []v1alpha1.Snapshot {
-	var ordinary, undos []v1alpha1.Snapshot
-	for _, s := range b.Status.Snapshots {
-		if stored.KindOf(s).MayBeDefault() {
-			ordinary = append(ordinary, s)
-		} else {
-			undos = append(undos, s)
-		}
+// defaultAmong falls back on a safety snapshot if there is no other. snapshots are sorted newest first, and not empty.
+func defaultAmong(snapshots []v1alpha1.Snapshot) v1alpha1.Snapshot {
+	if s, ok := stored.DefaultSnapshot(snapshots); ok {
+		return s
 	}
-	return append(ordinary, undos...)
+	return snapshots[0]
 }
 
 func named[O client.Object](ctx context.Context, kube client.Reader, namespace, name, kind string, into O) (O, error) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
@@ -200,7 +201,7 @@ func (e BlockedError) Error() string {
 
 // ReadMeta reads the metadata of a snapshot of a backup, which may be nil. It returns store.ErrNotFound unless the
 // snapshot is complete. With snapshot.ErrUnproved it also returns those fields that need no trust.
-func (s Sources) ReadMeta(ctx context.Context, backup *v1alpha1.TalosEtcdBackup, name string) (snapshot.Meta, error) {
+func (s Sources) ReadMeta(ctx context.Context, b *v1alpha1.TalosEtcdBackup, name string) (snapshot.Meta, error) {
 	if s.StoreErr != nil {
 		return snapshot.Meta{}, s.StoreErr
 	}
@@ -214,16 +215,18 @@ func (s Sources) ReadMeta(ctx context.Context, backup *v1alpha1.TalosEtcdBackup,
 	if err != nil || s.BundleErr != nil {
 		return snapshot.Meta{}, cmp.Or(err, s.BundleErr)
 	}
-	found, err := s.archiveOf(backup).Named(ctx, name)
+	found, err := s.repositoryOf(b).Named(ctx, name)
 	return found.Meta(), err
 }
 
-// archiveOf returns the snapshots and changes of a backup, which may be nil.
-func (s Sources) archiveOf(backup *v1alpha1.TalosEtcdBackup) changes.Archive {
-	if backup != nil {
-		return changes.ArchiveOf(backup, s.Store, s.Key, s.ClusterID)
+// repositoryOf returns the snapshots and changes of a backup, which may be nil.
+func (s Sources) repositoryOf(b *v1alpha1.TalosEtcdBackup) backup.Repository {
+	if b != nil {
+		return backup.OpenFor(b, s.Store, backup.Keys{Key: s.Key, ClusterID: s.ClusterID})
 	}
-	return changes.Archive{Store: s.Store, Key: s.Key, Owner: changes.Owner{TalosClusterID: s.ClusterID}, Worker: &snapshot.Worker{}}
+	r := backup.Open(s.Store, s.Key, changes.Owner{TalosClusterID: s.ClusterID})
+	r.Known.Signed = false // This is a Talos cluster, even if its bundle has no cluster ID.
+	return r
 }
 
 func (f *Facts) readMeta(ctx context.Context, s Sources) error {
@@ -239,7 +242,7 @@ func (f *Facts) readMeta(ctx context.Context, s Sources) error {
 		return err
 	}
 	if f.Meta = meta; meta.InParts && f.Point == nil {
-		f.Point, f.Archive = new(changes.PointOf(meta)), s.archiveOf(f.Backup)
+		f.Point, f.Archive = new(changes.PointOf(meta)), s.repositoryOf(f.Backup).Archive
 	}
 	p.Listed, p.Then, p.KeyThen, p.TakenBy = true, authoritiesOf(meta.Authorities), meta.KeyFingerprint, meta.Quorate
 	if f.isOffline() {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -19,14 +20,15 @@ func (f *Facts) resolveTarget(ctx context.Context, s Sources) error {
 	if err := cmp.Or(s.StoreErr, s.BundleErr); err != nil {
 		return err
 	}
-	f.Archive = s.archiveOf(f.Backup)
-	f.Archive.AllowUndo = true // refuseUndo decides once etcd has answered.
-	point, err := f.Archive.ResolveForTalos(ctx, *f.Target)
+	repository := s.repositoryOf(f.Backup)
+	f.Archive = repository.Archive
+	// refuseUndo decides about a safety snapshot once etcd has answered.
+	selected, err := repository.Select(ctx, backup.Request{Purpose: backup.ToRestore, Target: f.Target, AllowUndo: true})
 	if f.refuseTarget(err) {
 		return nil
 	}
 	if err == nil {
-		f.Point, f.Snapshot, f.prospect.Snapshot = &point, point.Base.Name, point.Base.Name
+		f.Point, f.Snapshot, f.prospect.Snapshot = &selected.Point, selected.Base.Name, selected.Base.Name
 	}
 	return err
 }

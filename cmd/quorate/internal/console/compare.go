@@ -15,6 +15,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	backups "github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/format"
 	transfer "github.com/quorate/quorate/internal/base/progress"
@@ -23,8 +25,6 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/diff"
-	"github.com/quorate/quorate/internal/store"
-	backups "github.com/quorate/quorate/reconcilers/backup"
 )
 
 const (
@@ -84,7 +84,7 @@ func compare[T any, B interface {
 			return nil, err
 		}
 		// Keys can be as sensitive as values, so each comparison reads the Secrets with the user's permissions.
-		keys, err := backups.KeysOfBackup(ctx, s.kube, b)
+		keys, err := keyring.OfBackup(ctx, s.kube, b)
 		if err != nil {
 			return nil, err
 		}
@@ -99,7 +99,7 @@ func compare[T any, B interface {
 		case form.From == "" || form.To == "" || form.From == form.To:
 			return nil, requestError{http.StatusBadRequest, "Choose two different snapshots."}
 		}
-		c := s.startComparison(&comparison{compareForm: form, backup: b, store: from, keys: keys})
+		c := s.startComparison(&comparison{compareForm: form, backup: b, repository: backups.OpenFor(b, from, keys)})
 		if !c.ready(r) || !wantsData(r) {
 			return &page{next: c.path}, nil
 		}
@@ -113,9 +113,8 @@ type comparison struct {
 	Began time.Time
 	path  string
 	// These are dropped once the comparison has ended.
-	backup v1alpha1.Backup
-	store  store.Store
-	keys   backups.Keys
+	backup     v1alpha1.Backup
+	repository backups.Repository
 
 	cancel    context.CancelCauseFunc
 	abandoned *time.Timer
@@ -163,7 +162,7 @@ func (s *server) startComparison(c *comparison) *comparison {
 			// As it is, a timeout of the object store would pass for an outage of the API server.
 			c.result, c.err = nil, cmp.Or(context.Cause(ctx), error(requestError{http.StatusBadGateway, "Cannot compare the snapshots: " + err.Error() + "."}))
 		}
-		c.backup, c.store, c.keys = nil, nil, backups.Keys{}
+		c.backup, c.repository = nil, backups.Repository{}
 	})
 	return c
 }
@@ -180,11 +179,10 @@ func (c *comparison) run(ctx context.Context) (_ *differences, err error) {
 	if err != nil {
 		return nil, transfer.Explain(downloads, err)
 	}
-	archive := changes.ArchiveOf(c.backup, c.store, c.keys.Key, c.keys.ClusterID)
-	archive.Scratch = dir
+	c.repository.Scratch = dir
 	var sides []diff.Side
 	for _, meta := range metas {
-		path, erase, err := archive.Open(downloads, changes.PointOf(meta))
+		path, erase, err := c.repository.Open(downloads, changes.PointOf(meta))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", meta.Name, transfer.Explain(downloads, err))
 		}
@@ -209,17 +207,15 @@ func (c *comparison) run(ctx context.Context) (_ *differences, err error) {
 
 // describe returns the metadata of both snapshots. It trusts what the controller would list.
 func (c *comparison) describe(ctx context.Context) (metas []snapshot.Meta, _ error) {
-	seen, err := backups.ReadProved(ctx, c.store, c.backup, c.keys)
-	if err != nil {
-		return nil, err
-	}
-	all := slices.Concat(seen.Whole, seen.NotTaken)
 	for _, name := range []string{c.From, c.To} {
-		i := slices.IndexFunc(all, func(e backups.Entry) bool { return e.Name == name })
-		if i < 0 {
+		selected, err := c.repository.Select(ctx, backups.Request{Snapshot: name})
+		if errors.As(err, new(backups.UnusableError)) {
 			return nil, fmt.Errorf("the object store has no trusted snapshot named %s", name)
 		}
-		metas = append(metas, all[i].Meta)
+		if err != nil {
+			return nil, err
+		}
+		metas = append(metas, selected.Base)
 	}
 	if a, b := metas[0].PlainSize, metas[1].PlainSize; a > maxCompared-b { // Their sum may overflow.
 		return nil, fmt.Errorf("they have %s and %s, and the console reads at most %s together; run %s", format.Bytes(a), format.Bytes(b), format.Bytes(maxCompared), c.command())

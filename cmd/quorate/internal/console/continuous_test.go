@@ -55,7 +55,7 @@ func TestImportedAndDerivedSnapshotsAreMarked(t *testing.T) {
 		t.Error("they count as the last backup")
 	}
 	talos := []v1alpha1.TalosEtcdBackup{{Status: s.backup.Status}}
-	if got := suggested(newestFirst(talos)); got.Name != "" {
+	if got := suggested(talos); got.Name != "" {
 		t.Errorf("%s is suggested", got.Name)
 	}
 	s.backup.Status.Snapshots = make([]v1alpha1.Snapshot, 2*maxRecent)

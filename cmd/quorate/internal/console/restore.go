@@ -40,19 +40,19 @@ func newestFirst(backups []v1alpha1.TalosEtcdBackup) []operate.Snapshot {
 	return all
 }
 
-// suggested returns the first snapshot that may be restored by default, or zero.
-func suggested(all []operate.Snapshot) operate.Snapshot {
-	for _, s := range all {
-		if stored.KindOf(s.Snapshot).MayBeDefault() {
-			return s
+// suggested returns the newest of the backups' default snapshots, or zero.
+func suggested(backups []v1alpha1.TalosEtcdBackup) (newest operate.Snapshot) {
+	for _, b := range backups {
+		if s, ok := stored.DefaultSnapshot(b.Status.Snapshots); ok && (newest.Name == "" || s.Time.After(newest.Time.Time)) {
+			newest = operate.Snapshot{Namespace: b.Namespace, Backup: b.Name, Cluster: b.Spec.ClusterRef.Name, Snapshot: s}
 		}
 	}
-	return operate.Snapshot{}
+	return newest
 }
 
 // preselected is zero if the suggested snapshot is of a cluster that was bootstrapped again without its data.
 func preselected(backups []v1alpha1.TalosEtcdBackup) operate.Snapshot {
-	s := suggested(newestFirst(backups))
+	s := suggested(backups)
 	for _, b := range backups {
 		if b.Name == s.Backup && listed.Of(&b).CheckSuccessor(s.Snapshot, s.Revision) != nil {
 			return operate.Snapshot{}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/plan"
 )
 
@@ -25,7 +24,8 @@ func TestOldPlanIsNotOrdered(t *testing.T) {
 }
 
 func TestUndoSnapshotIsNotSuggested(t *testing.T) {
-	all := []operate.Snapshot{{Snapshot: v1alpha1.Snapshot{Name: "newest", UndoOf: "rewind"}}, {Snapshot: v1alpha1.Snapshot{Name: "older"}}}
+	all := make([]v1alpha1.TalosEtcdBackup, 1)
+	all[0].Status.Snapshots = []v1alpha1.Snapshot{{Name: "newest", UndoOf: "rewind"}, {Name: "older"}}
 	if got := suggested(all).Name; got != "older" {
 		t.Errorf("got %q", got)
 	}
