@@ -172,7 +172,8 @@ func (a Archive) checkMerged(ctx context.Context, r Parts, data []byte) (snapsho
 		return snapshot.Meta{}, err
 	case isAnother: // It may be another cluster's, whose signature this key cannot check.
 		return snapshot.Meta{}, fmt.Errorf("cannot merge the parts of %s: another snapshot of that name %w; "+
-			"move it and its metadata out of the store", r.Name, store.ErrExists)
+			"it may be another cluster's, so move nothing out of the store, and give each backup its own prefix. "+
+			"The parts are kept", r.Name, store.ErrExists)
 	case a.Key.CheckMeta(data, r.Name) != nil:
 		return snapshot.Meta{}, unmerged
 	case err != nil:
