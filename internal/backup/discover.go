@@ -62,15 +62,21 @@ func Discover(ctx context.Context, s store.Store, keys Keys) (map[string]*Cluste
 type Overview struct {
 	Snapshots []v1alpha1.Snapshot
 	Earlier   []v1alpha1.EarlierEtcd
+	Histories changes.Histories
 }
 
-// Overview takes the cluster of the newest snapshot for the current one.
+// Overview takes the cluster of the newest snapshot for the current one, unless that cluster is a concurrent one.
 func (c *Cluster) Overview(ctx context.Context, restoreCommand func(changes.LastState) string) (o Overview, err error) {
+	o.Histories, err = c.readHistories(ctx)
+	if err != nil {
+		return o, err
+	}
 	var catalog Catalog
 	var others []v1alpha1.Snapshot
 	for _, m := range slices.Backward(c.snapshots) {
 		s := stored.Listed(m)
-		if m.Kind().IsTaken() {
+		s.Concurrent = m.Kind().IsTaken() && o.Histories.IsConcurrent(changes.TimelineOf(&m))
+		if m.Kind().IsTaken() && !s.Concurrent {
 			catalog.Taken = append(catalog.Taken, Entry{Meta: m})
 			catalog.Current = cmp.Or(catalog.Current, changes.Source{EtcdUID: m.EtcdUID, EtcdClusterID: m.EtcdClusterID})
 			s.OfEarlierEtcd = m.EtcdUID != catalog.Current.EtcdUID

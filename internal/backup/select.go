@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // ErrNoSnapshot means that the store has no snapshot for a request.
@@ -103,6 +105,10 @@ func (r Repository) selectNamed(ctx context.Context, q Request) (changes.Point, 
 }
 
 func (r Repository) describeNamed(ctx context.Context, name string) (snapshot.Meta, error) {
+	if m, err := r.Describe(ctx, name); err == nil && r.manages(m) || errors.Is(err, store.ErrUnreachable) {
+		return m, err
+	}
+	// The catalog says why the snapshot cannot be used.
 	c, err := r.List(ctx)
 	if err != nil {
 		return snapshot.Meta{}, err
@@ -119,7 +125,13 @@ func (r Repository) selectUnnamed(ctx context.Context, q Request) (s Selection, 
 	case q.Purpose != ToRestore:
 		s, err = r.resolvePreferringNewest(ctx, *q.Target)
 	case checksSuccessor && r.Owner.EtcdUID == "": // One listing serves the check too.
-		s.Point, err = r.ResolveForTalos(ctx, *q.Target)
+		err = r.UseIndex(ctx, func(x *changes.Index) (err error) {
+			s.Point, err = r.ResolveIn(ctx, x, *q.Target)
+			if err != nil {
+				return err
+			}
+			return r.CheckSuccessorIn(x, s.Point)
+		})
 		return s, err
 	default:
 		s.Point, err = r.Resolve(ctx, *q.Target)
@@ -127,25 +139,55 @@ func (r Repository) selectUnnamed(ctx context.Context, q Request) (s Selection, 
 	if err != nil || !checksSuccessor {
 		return s, err
 	}
-	return s, r.CheckSuccessor(ctx, s.Point, v1alpha1.RestoreTarget{Latest: true})
+	r.Owner.EtcdUID = ""
+	return s, r.UseIndex(ctx, func(x *changes.Index) error { return r.CheckSuccessorIn(x, s.Point) })
+}
+
+func (r Repository) readHistories(ctx context.Context) (h changes.Histories, err error) {
+	err = r.UseIndex(ctx, func(x *changes.Index) error {
+		h = r.HistoriesIn(x)
+		return nil
+	})
+	return h, err
+}
+
+// readHistoriesOf lists the segments only if there are snapshots of several timelines.
+func (r Repository) readHistoriesOf(ctx context.Context, taken []Entry) (changes.Histories, error) {
+	for i := 1; i < len(taken); i++ {
+		if changes.TimelineOf(&taken[i].Meta) != changes.TimelineOf(&taken[0].Meta) {
+			return r.readHistories(ctx)
+		}
+	}
+	return changes.Histories{}, nil
+}
+
+// listPreferred leaves out the snapshots of concurrent clusters. It fails if the newest cluster is in doubt.
+func (r Repository) listPreferred(ctx context.Context) (Catalog, changes.Histories, error) {
+	c, err := r.List(ctx)
+	if err != nil {
+		return c, changes.Histories{}, err
+	}
+	h, err := r.readHistoriesOf(ctx, c.Taken)
+	c.Taken = slices.DeleteFunc(c.Taken, func(e Entry) bool { return h.IsSetAside(changes.TimelineOf(&e.Meta)) })
+	return c, h, cmp.Or(err, h.CheckNewest())
 }
 
 func (r Repository) selectDefault(ctx context.Context, purpose Purpose) (changes.Point, error) {
-	c, err := r.List(ctx)
+	c, h, err := r.listPreferred(ctx)
 	if err != nil {
 		return changes.Point{}, err
 	}
 	e, err := c.findDefault(purpose)
-	return changes.PointOf(e.Meta), err
+	return h.WithWarning(changes.PointOf(e.Meta)), err
 }
 
 // resolvePreferringNewest gives the answer that a restore of the newest Etcd would get, if several of one name had the target.
 func (r Repository) resolvePreferringNewest(ctx context.Context, target v1alpha1.RestoreTarget) (Selection, error) {
 	p, refusal := r.Resolve(ctx, target)
-	if !errors.Is(refusal, changes.ErrTarget) {
+	if !errors.Is(refusal, changes.ErrTarget) || errors.As(refusal, new(*changes.ConcurrentError)) {
 		return Selection{Point: p}, refusal
 	}
-	c, err := r.List(ctx)
+	c, _, err := r.listPreferred(ctx)
 	if err != nil || len(c.Taken) == 0 || c.Taken[0].EtcdUID == "" {
 		return Selection{}, refusal
 	}
@@ -154,15 +196,15 @@ func (r Repository) resolvePreferringNewest(ctx context.Context, target v1alpha1
 	if errors.Is(err, changes.ErrTarget) { // Only the first refusal describes every history.
 		return Selection{}, refusal
 	}
-	return Selection{Point: p, WasAmbiguous: err == nil && target.Revision > 0}, err
+	return Selection{Point: p, WasAmbiguous: err == nil && !target.Latest}, err
 }
 
 // SelectNewest returns the cluster's newest snapshots for reading, newest first. There may be fewer than count.
 func (r Repository) SelectNewest(ctx context.Context, count int) (newest []changes.Point, _ error) {
-	c, err := r.List(ctx)
+	c, h, err := r.listPreferred(ctx)
 	entries := c.Listed()
 	for _, e := range entries[:min(count, len(entries))] {
-		newest = append(newest, changes.PointOf(e.Meta))
+		newest = append(newest, h.WithWarning(changes.PointOf(e.Meta)))
 	}
 	return newest, err
 }

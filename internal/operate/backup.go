@@ -62,6 +62,9 @@ func ListAgain(b v1alpha1.Backup, now time.Time) Change {
 
 // OriginText explains a snapshot that is restored only by name.
 func OriginText(s v1alpha1.Snapshot) string {
+	if s.Concurrent {
+		return fmt.Sprintf("The snapshot ends at revision %d of a concurrent history.", s.Revision)
+	}
 	if s.FirstPart {
 		return fmt.Sprintf("The snapshot is only the first part of a safety snapshot. Its data ends at revision %d, before the last writes that preceded that restore.", s.Revision)
 	}

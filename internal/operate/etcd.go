@@ -9,13 +9,16 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/plan"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
@@ -101,6 +104,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		}
 		p.warnOfMismatch(e, b)
 		p.addAuthentication(e, b, listed.Of(b).Base(p.Order.Restore.Target))
+		p.Lost = append(p.Lost, plan.ConcurrentHistory(b, string(p.Order.Restore.Target.BaseSnapshot))...)
 		from.text = "the built snapshot. " + identityNote(b)
 		for _, s := range b.Status.AllSnapshots() { // The target is built from one of them.
 			if r.Snapshot == s.Name || r.Snapshot == "" && stored.KindOf(s).IsTaken() {
@@ -119,6 +123,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		}
 		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.Size}
 		p.addSnapshot(b, s, r.WithoutUndo)
+		p.Lost = append(p.Lost, plan.ConcurrentHistory(b, r.Snapshot)...)
 		p.addAuthentication(e, b, s)
 		p.warnOfMismatch(e, b)
 	}
@@ -257,6 +262,10 @@ func withoutEndedOperation(ctx context.Context, kube client.Reader, e *v1alpha1.
 func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, withoutUndo bool) {
 	p.Order.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: b.Name}, Snapshot: v1alpha1.SnapshotName(s.Name), WithoutUndo: withoutUndo}
 	p.Lost = []string{fmt.Sprintf("All writes after %s (revision %d) are lost. etcd users and roles also revert to the snapshot, except those of spec.etcd.auth.", s.Time.UTC().Format(time.RFC3339), s.Revision)}
+	if _, isListed := listed.Of(b).Snapshot(s.Name); !isListed {
+		p.Lost[0] = "All current data is replaced, and so are etcd's users and roles, except those of spec.etcd.auth. " +
+			"The backup's status has no room for this snapshot, so the controller looks for it in the object store before it changes anything."
+	}
 	if !s.IsTaken() {
 		p.Lost[0] = fmt.Sprintf("All current data is replaced. %s etcd users and roles also revert to the snapshot, except those of spec.etcd.auth.", OriginText(s))
 	}
@@ -295,7 +304,7 @@ func identityNote(b *v1alpha1.EtcdBackup) string {
 	return fmt.Sprintf("Decrypting the snapshot requires the identity in Secret %s; no snapshot of this backup can be restored without it", b.Spec.IdentityRef.Name)
 }
 
-func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (backup *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, _ error) {
+func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (found *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, _ error) {
 	var all v1alpha1.EtcdBackupList
 	if err := kube.List(ctx, &all, client.InNamespace(e.Namespace)); err != nil {
 		return nil, chosen, fmt.Errorf("list the EtcdBackups: %w", err)
@@ -303,11 +312,34 @@ func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r
 	for _, b := range all.Items {
 		s, isListed := listed.Of(&b).Snapshot(r.Snapshot)
 		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && isListed && s.Name > chosen.Name {
-			backup, chosen = &b, s
+			found, chosen = &b, s
 		}
 	}
-	if backup == nil {
-		return nil, chosen, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name, cmp.Or(r.Snapshot, "a snapshot that was taken of it"), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
+	if found == nil {
+		return chooseUnlisted(all.Items, e, r, "a snapshot that was taken of it")
 	}
-	return backup, chosen, nil
+	return found, chosen, nil
+}
+
+// chooseUnlisted returns the backup whose status has no room for the named snapshot. wanted describes an unnamed one.
+func chooseUnlisted(
+	all []v1alpha1.EtcdBackup, e *v1alpha1.Etcd, r EtcdRequest, wanted string,
+) (*v1alpha1.EtcdBackup, v1alpha1.Snapshot, error) {
+	full := slices.DeleteFunc(slices.Clone(all), func(b v1alpha1.EtcdBackup) bool {
+		hasRoom := max(len(b.Status.Snapshots), len(b.Status.OtherSnapshots)) < backup.MaxListed
+		return hasRoom || b.Spec.EtcdRef.Name != e.Name || cmp.Or(r.Backup, b.Name) != b.Name
+	})
+	taken, isValid := snapshot.ParseName(r.Snapshot)
+	s := v1alpha1.Snapshot{Name: r.Snapshot, Time: metav1.NewTime(taken)}
+	switch {
+	case !isValid || len(full) == 0:
+		return nil, s, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name,
+			cmp.Or(r.Snapshot, wanted), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
+	case len(full) > 1:
+		return nil, s, fmt.Errorf("several EtcdBackups have more snapshots than they list; name the one that has %s with --backup", s.Name)
+	}
+	for _, other := range full[0].Status.AllSnapshots() { // The deadline needs an estimate.
+		s.Size = max(s.Size, other.Size)
+	}
+	return &full[0], s, nil
 }

@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/preflight"
@@ -54,7 +53,12 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 	}
 	switch {
 	case len(offers) == 0:
-		return nil, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name, cmp.Or(string(target.BaseSnapshot), "a snapshot"), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
+		r.Snapshot = string(target.BaseSnapshot)
+		b, _, err := chooseUnlisted(all.Items, e, r, "a snapshot")
+		if err != nil {
+			return nil, err
+		}
+		chosen = b
 	case chosen == nil:
 		p.Blocked = fmt.Sprintf("No backup can restore %s. %s", target, strings.Join(offers, " "))
 		if target.Time != nil {

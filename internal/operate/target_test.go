@@ -2,6 +2,7 @@ package operate
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -220,6 +222,32 @@ func TestFirstPartAfterAMismatchIsASoundBase(t *testing.T) {
 		p.Order.Restore = &v1alpha1.SnapshotChoice{Target: &v1alpha1.RestoreTarget{Latest: true}}
 		if p.warnOfMismatch(e, b); (len(p.Lost) > 0) != wantWarning {
 			t.Errorf("taken %s after the mismatch: the plan says %q", offset, p.Lost)
+		}
+	}
+}
+
+func TestPlanBeyondTheListedSnapshots(t *testing.T) {
+	unlisted, own, drill := listedAt(1, 10).Name, listedAt(10, 100), listedAt(9, 90)
+	drill.Concurrent = true
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+	e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas = new(int32(1)), "c1", 1
+	for want, c := range map[string]struct {
+		listed  int
+		request EtcdRequest
+	}{
+		"has no room for this snapshot": {backup.MaxListed, EtcdRequest{Snapshot: unlisted}},
+		"after revision 7 are lost":     {backup.MaxListed, EtcdRequest{Snapshot: unlisted, Target: &v1alpha1.RestoreTarget{Revision: 7}}},
+		"main lists typo":               {backup.MaxListed, EtcdRequest{Snapshot: "typo"}},
+		"main lists " + unlisted:        {1, EtcdRequest{Snapshot: unlisted}},
+		"also has data of another":      {1, EtcdRequest{}},
+		"is of another cluster":         {1, EtcdRequest{Snapshot: drill.Name}},
+	} {
+		b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}
+		b.Spec.EtcdRef.Name = "main"
+		b.Status.Snapshots, b.Status.OtherSnapshots = slices.Repeat([]v1alpha1.Snapshot{own}, c.listed), []v1alpha1.Snapshot{drill}
+		got := fmt.Sprint(PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build(), e, c.request))
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
 		}
 	}
 }

@@ -100,11 +100,12 @@ func (w *workspace) newestTwo(ctx context.Context, name string) (older, newer st
 	}
 	newest, err := w.repository.SelectNewest(ctx, 2)
 	if err != nil {
-		return "", "", err
+		return "", "", w.explainRefusal(err)
 	}
 	if len(newest) < 2 {
 		return "", "", fmt.Errorf("%s has fewer than two snapshots; to compare with an earlier revision, use --revision", name)
 	}
+	w.printWarnings(newest[0])
 	return newest[1].Base.Name, newest[0].Base.Name, nil
 }
 

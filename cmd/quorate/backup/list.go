@@ -114,6 +114,11 @@ func (o *options) listStore(cmd *cobra.Command, ranges bool) error {
 	if err != nil {
 		return err
 	}
+	if refusal := overview.Histories.CheckNewest(); refusal != nil {
+		fmt.Fprintf(w.stderr, "Warning: %v.\n", w.explainRefusal(refusal))
+	} else if warning := overview.Histories.Warning(); warning != "" {
+		fmt.Fprintln(w.stderr, "Warning:", warning)
+	}
 	owner := cluster.Owner
 	for _, e := range overview.Earlier {
 		fmt.Fprintf(w.stderr, "%s/%s: %s %s\n", owner.Namespace, unnamed, describeEarlierHistory(e), e.RestoreCommand)
@@ -157,6 +162,7 @@ func tellAltered(w io.Writer, b v1alpha1.Backup) {
 		v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished,
 		v1alpha1.ConditionMergeFailed, v1alpha1.ConditionRetentionFailed, v1alpha1.ConditionSnapshotsExpiring,
 		v1alpha1.ConditionClusterReplaced, v1alpha1.ConditionCertificateExpiring, v1alpha1.ConditionEndpointsOutdated,
+		v1alpha1.ConditionConcurrentHistory,
 	} {
 		if c := meta.FindStatusCondition(b.BackupStatus().Conditions, kind); c != nil && c.Status == metav1.ConditionTrue {
 			fmt.Fprintf(w, "%s/%s: %s\n", b.GetNamespace(), b.GetName(), c.Message)
@@ -211,10 +217,16 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 		case s.FirstPart:
 			undoOf += " (first part of a safety snapshot)"
 		}
-		if s.OfEarlierEtcd && strings.HasPrefix(s.Cluster, v1alpha1.ExternalClusterPrefix) {
+		switch {
+		case s.Concurrent:
+			undoOf += " (of a concurrent history)"
+		case s.OfEarlierEtcd && strings.HasPrefix(s.Cluster, v1alpha1.ExternalClusterPrefix):
 			undoOf += " (of an earlier history)"
-		} else if s.OfEarlierEtcd {
+		case s.OfEarlierEtcd:
 			undoOf += " (of an earlier Etcd)"
+		}
+		if s.KeptUntil != nil {
+			undoOf += " (kept until " + conditions.Time(s.KeptUntil.Time) + ")"
 		}
 		if s.InParts {
 			undoOf += " (in parts until it is merged)"

@@ -49,7 +49,7 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 	if err == nil && covered.Revision == 0 {
 		err = backup.ErrNoSnapshot
 	}
-	return covered, err
+	return covered, w.explainRefusal(err)
 }
 
 func warnOfProblems(w io.Writer, index *changes.Index) {
@@ -111,6 +111,9 @@ func describeCoverage(w io.Writer, c changes.Coverage, b v1alpha1.Backup, reache
 	fmt.Fprintln(w)
 	if !c.Oldest.IsZero() {
 		fmt.Fprintf(w, "The store also has older data, back to %s. To search it, use --period %dh.\n", conditions.Time(c.Oldest), int(now.Sub(c.Oldest).Hours())+1)
+	}
+	if c.Concurrent != "" {
+		fmt.Fprintln(w, "Warning:", c.Concurrent)
 	}
 	for _, err := range c.Unreadable {
 		fmt.Fprintf(w, "Warning: %s.\n", err)

@@ -291,7 +291,7 @@ func (w *workspace) connectTo(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	w.repository = backup.OpenFor(w.backup, objects, keys)
+	w.repository = backup.OpenFor(w.backup, backup.ReadMetadataOnce(objects), keys)
 	w.repository.Scratch = w.dir
 	if continuous := w.backup.BackupStatus().Continuous; continuous != nil {
 		w.ranges = continuous.Ranges
@@ -317,9 +317,7 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	if f.name, f.backup = p.Base.Name, w.backup; target != nil {
 		f.revision = p.Revision
 	}
-	for _, warning := range p.Warnings() {
-		fmt.Fprintln(w.stderr, warning)
-	}
+	w.printWarnings(p)
 	what := p.Base.Name
 	if len(p.Segments) > 0 {
 		what, f.name = p.String(), f.name+" with recorded changes"
@@ -362,8 +360,8 @@ func (w *workspace) download(ctx context.Context, p changes.Point) (path string,
 func (w *workspace) choose(ctx context.Context, q backup.Request) (changes.Point, error) {
 	s, err := w.repository.Select(ctx, q)
 	if s.WasAmbiguous {
-		fmt.Fprintf(w.stderr, "Warning: several clusters of this name had revision %d. "+
-			"Using the newest; for an earlier one, name one of its snapshots.\n", q.Target.Revision)
+		fmt.Fprintf(w.stderr, "Warning: several clusters of this name had %s. "+
+			"Using the newest; for an earlier one, name one of its snapshots.\n", q.Target)
 	}
 	if errors.As(err, new(backup.UndoError)) {
 		return s.Point, fmt.Errorf("the latest state is a safety snapshot, which has the data from before restore %s. "+
@@ -373,6 +371,9 @@ func (w *workspace) choose(ctx context.Context, q backup.Request) (changes.Point
 }
 
 func (w *workspace) explainRefusal(err error) error {
+	if e, is := errors.AsType[*changes.ConcurrentError](err); is {
+		return errors.New(e.Explain("--revision") + ". For verify and diff, pass the snapshot as an argument instead")
+	}
 	if e, is := errors.AsType[*changes.SuccessorError](err); is {
 		return fmt.Errorf("the newest state is of a cluster that did not start with the data of its predecessor. "+
 			"For the predecessor's data, use --snapshot %s --revision %d. For the newest state, use --snapshot %s --revision %d",
@@ -386,4 +387,10 @@ func (w *workspace) explainRefusal(err error) error {
 		return fmt.Errorf("%w; --store replaces the argument BACKUP, and quorate backup list with the same flags lists the snapshots", err)
 	}
 	return fmt.Errorf("%w; to list the snapshots, run: %s", err, shell.Command("quorate", "backup", "list", w.backup.GetName()))
+}
+
+func (w *workspace) printWarnings(p changes.Point) {
+	for _, warning := range p.Warnings() {
+		fmt.Fprintln(w.stderr, warning)
+	}
 }

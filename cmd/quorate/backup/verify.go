@@ -114,6 +114,7 @@ func (w *workspace) snapshotsToVerify(ctx context.Context, name string, all bool
 		return w.repository.SelectAll(ctx)
 	}
 	p, err := w.choose(ctx, backup.Request{Snapshot: name})
+	w.printWarnings(p)
 	return []snapshot.Meta{p.Base}, err
 }
 

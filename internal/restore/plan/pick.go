@@ -177,8 +177,24 @@ func leader(ctx context.Context, kube client.Reader, pods []corev1.Pod) (string,
 // snapshot would not use.
 func NewerChanges(b v1alpha1.Backup, s v1alpha1.Snapshot) string {
 	newest, isRecorded := listed.Of(b).NewestRange()
-	if !isRecorded || s.OfEarlierEtcd || newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
+	if !isRecorded || s.OfEarlierEtcd || s.Concurrent || newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
 		return ""
 	}
 	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, restore to the latest state or to a time (on the command line, --to-latest or --to-time).", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)
+}
+
+// ConcurrentHistory returns a warning if a backup lists snapshots of another cluster that ran at the same time.
+// named is the snapshot or the base that the user has named, if any.
+func ConcurrentHistory(b v1alpha1.Backup, named string) []string {
+	const other = "another cluster that ran at the same time, such as a restored copy"
+	for _, s := range b.BackupStatus().OtherSnapshots {
+		switch {
+		case s.Concurrent && s.Name == named:
+			return []string{fmt.Sprintf("Snapshot %s is of %s. All data of this cluster is replaced.", s.Name, other)}
+		case s.Concurrent && named == "":
+			return []string{fmt.Sprintf("Backup %s also has data of %s. That data is not used unless you name one of its snapshots, such as %s.",
+				b.GetName(), other, s.Name)}
+		}
+	}
+	return nil
 }

@@ -164,6 +164,9 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	} else if f.request.Snapshot == "" && f.request.Target == nil && all[0].UndoOf != "" {
 		say("The newest snapshot, %s, is skipped because it is the safety snapshot taken before restore %s. To undo that restore, select it with --snapshot.", all[0].Name, all[0].UndoOf)
 	}
+	if f.request.Target == nil { // The preflight warns of it for a target.
+		out = append(out, ConcurrentHistory(f.backup, f.request.Snapshot)...)
+	}
 	if from := f.snapshot.DerivedFrom; from != "" && f.request.Target == nil {
 		say("An earlier restore built this snapshot from %s. Its data ends at revision %d, and is older than the time in its name.", from, f.snapshot.Revision)
 	}

@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -29,9 +30,10 @@ type Archive struct {
 	Store store.Store
 	Key   *snapshot.Key
 	Owner Owner
-	// Known and Recorded are what the backup's status remembers; see ArchiveOf. Both may be zero.
-	Known    snapshot.Known
-	Recorded Recorded
+	// Known, Recorded and Attribution are what the backup's status remembers; see ArchiveOf. Each may be zero.
+	Known       snapshot.Known
+	Recorded    Recorded
+	Attribution Attribution
 	// AllowUndo lets latest select a safety snapshot. It is for a caller that only reads, or that calls Point.CheckUndo itself.
 	AllowUndo bool
 
@@ -45,16 +47,18 @@ func ArchiveOf(b v1alpha1.Backup, s store.Store, key *snapshot.Key, talosCluster
 	return Archive{
 		Store: s, Key: key, Owner: Owner{Namespace: b.GetNamespace(), Cluster: b.BackupSpec().ClusterRef.Name, TalosClusterID: talosClusterID},
 		Known: stored.KnownOf(b), Recorded: RecordedOf(b.BackupStatus().Continuous), Worker: &snapshot.Worker{},
+		Attribution: attributionOf(b.BackupStatus()),
 	}
 }
 
 // UseIndex lists the store, reads the metadata of each snapshot, and calls use with the result. Other long listings
 // wait until use returns, which bounds the memory. So use must neither keep the index nor list the segments again.
 func (a Archive) UseIndex(ctx context.Context, use func(*Index) error) error {
-	return a.useIndex(ctx, nil, use)
+	return a.useIndex(ctx, nil, snapshot.Meta{}, use)
 }
 
-func (a Archive) useIndex(ctx context.Context, isDispensable func(Segment) bool, use func(*Index) error) error {
+// useIndex adds a named base, because a listing may omit the oldest snapshots. base may be zero.
+func (a Archive) useIndex(ctx context.Context, isDispensable func(Segment) bool, base snapshot.Meta, use func(*Index) error) error {
 	var t turn
 	defer t.release()
 	l, err := a.listSegments(ctx, &t, isDispensable)
@@ -64,6 +68,9 @@ func (a Archive) useIndex(ctx context.Context, isDispensable func(Segment) bool,
 	if err != nil {
 		return err
 	}
+	if base.Name != "" && a.Owner.Owns(base) && !slices.ContainsFunc(l.Snapshots, func(m snapshot.Meta) bool { return m.Name == base.Name }) {
+		l.Snapshots = append(l.Snapshots, base)
+	}
 	return use(NewIndex(a.Owner, l, a.Recorded))
 }
 
@@ -71,15 +78,17 @@ func (a Archive) useIndex(ctx context.Context, isDispensable func(Segment) bool,
 // store's errors. It downloads at most one segment, so Build can still find another one broken, or that
 // a snapshot from an older version of Quorate lacks the revision.
 func (a Archive) Resolve(ctx context.Context, target v1alpha1.RestoreTarget) (Point, error) {
+	var base snapshot.Meta
+	var err error
 	if target.BaseSnapshot != "" {
 		a.Owner.EtcdUID = ""
+		base, err = a.Describe(ctx, string(target.BaseSnapshot))
 	}
-	isDispensable, err := a.dispensableFor(ctx, target)
-	if err != nil {
+	if errors.Is(err, store.ErrUnreachable) { // The index explains why a snapshot cannot be used.
 		return Point{}, err
 	}
 	var p Point
-	err = a.useIndex(ctx, isDispensable, func(x *Index) (err error) {
+	err = a.useIndex(ctx, dispensableFor(target, sourceOf(&base)), base, func(x *Index) (err error) {
 		p, err = a.ResolveIn(ctx, x, target)
 		return err
 	})
@@ -87,15 +96,7 @@ func (a Archive) Resolve(ctx context.Context, target v1alpha1.RestoreTarget) (Po
 }
 
 // dispensableFor returns a function that reports whether a target can do without a segment. Only a full listing calls it.
-func (a Archive) dispensableFor(ctx context.Context, target v1alpha1.RestoreTarget) (func(Segment) bool, error) {
-	var named sourceID
-	if target.BaseSnapshot != "" {
-		p, err := a.Named(ctx, string(target.BaseSnapshot))
-		if errors.Is(err, store.ErrUnreachable) { // The index explains why a snapshot cannot be used.
-			return nil, err
-		}
-		named = sourceOf(&p.Base)
-	}
+func dispensableFor(target v1alpha1.RestoreTarget, named sourceID) func(Segment) bool {
 	return func(s Segment) bool {
 		if target.BaseSnapshot != "" && s.source != named {
 			return true
@@ -104,7 +105,7 @@ func (a Archive) dispensableFor(ctx context.Context, target v1alpha1.RestoreTarg
 			return s.From.After(target.Time.Add(longestIdle))
 		}
 		return target.Revision > 0 && s.After >= target.Revision
-	}, nil
+	}
 }
 
 // longestIdle is more than the time between two segments of an idle cluster. The later one shows that it was idle.
@@ -112,7 +113,7 @@ const longestIdle = 2 * time.Hour
 
 // ResolveIn is Resolve with an index that the caller already has.
 func (a Archive) ResolveIn(ctx context.Context, x *Index, target v1alpha1.RestoreTarget) (Point, error) {
-	p, err := a.findPoint(ctx, x, target)
+	p, err := a.findAmongHistories(ctx, x, target)
 	if err != nil {
 		return p, err
 	}

@@ -104,6 +104,9 @@ func (p Point) MayOpen() bool {
 
 // Warnings describes how the point may differ from the state that its target means.
 func (p Point) Warnings() (all []string) {
+	if p.concurrent != "" {
+		all = append(all, p.concurrent)
+	}
 	if p.OtherAccess != nil {
 		state := "disabled"
 		if p.Base.AuthEnabled {

@@ -66,6 +66,8 @@ type Coverage struct {
 	Oldest time.Time
 	// Unreadable has an error for each segment or snapshot that was left out.
 	Unreadable []error
+	// Concurrent is a warning if a history that ran at the same time was left out.
+	Concurrent string
 }
 
 // historySearch is a History in progress. Its Coverage ends where the search stands.
@@ -84,9 +86,20 @@ type historySearch struct {
 	previous Change
 }
 
-// Search runs a History across all clusters of an index.
+// Search runs a History across the clusters of an index that have followed each other.
 func (a Archive) Search(ctx context.Context, x *Index, h History) (Coverage, error) {
+	histories := a.HistoriesIn(x)
+	searched := histories.newest
+	if h.End != nil {
+		searched = TimelineOf(&h.End.Base)
+	} else if err := histories.CheckNewest(); err != nil {
+		return Coverage{}, err
+	}
+	if len(histories.rivals[searched]) > 0 {
+		x = x.Only(func(t Timeline) bool { return !histories.periods.Overlap(searched, t) })
+	}
 	s := &historySearch{History: h, archive: a, lives: x.lives(), oldest: map[*candidate]int64{}}
+	s.Concurrent = histories.warning(searched)
 	s.end = s.endTime()
 	s.since = s.end.Add(-h.Period)
 	for _, c := range x.snapshots {

@@ -3,7 +3,9 @@ package changes
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -72,7 +74,7 @@ type node struct {
 	position int
 	// until is Until, or later if the cluster is known to have been idle.
 	until time.Time
-	// snapshots is set in a root. It has those of the index, from the root's first base on.
+	// snapshots is set in a root. It has the eligible ones of its source, from the root's first base on.
 	snapshots []*candidate
 }
 
@@ -83,6 +85,9 @@ type candidate struct {
 	revision int64
 	// eligible is set if the snapshot may be chosen without being named.
 	eligible bool
+	// highestSoFar and lowestAhead bound the revisions of the source's eligible snapshots up to this one, and from this
+	// one on. They keep a search for a base from passing over all snapshots for each segment.
+	highestSoFar, lowestAhead int64
 }
 
 // revisionOf returns the revision at which etcd starts on a snapshot. A database without any record is at 1.
@@ -96,7 +101,7 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 	x := &Index{recorded: recorded, uid: owner.uid(), omitted: l.omitted, earlier: l.earlier}
 	for _, m := range l.Snapshots {
 		eligible := m.Kind().IsTaken() && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
-		x.snapshots = append(x.snapshots, &candidate{&m, sourceOf(&m), revisionOf(&m), eligible})
+		x.snapshots = append(x.snapshots, &candidate{Meta: &m, source: sourceOf(&m), revision: revisionOf(&m), eligible: eligible})
 	}
 	slices.SortFunc(x.snapshots, func(a, b *candidate) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.Name, b.Name)) })
 	for i, s := range l.Segments {
@@ -104,6 +109,13 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 	}
 	slices.SortFunc(x.nodes, func(a, b *node) int { return cmp.Or(a.Until.Compare(b.Until), strings.Compare(a.Name, b.Name)) })
 	x.nodes = slices.CompactFunc(x.nodes, func(a, b *node) bool { return a.Name == b.Name })
+	x.linkChains()
+	x.rejected, x.namesakeUntil = x.judgeClaims(l)
+	return x
+}
+
+func (x *Index) linkChains() {
+	bySource, recorded := x.basesBySource(), x.recorded
 	bySum := make(map[string]*node, len(x.nodes))
 	for i, n := range x.nodes {
 		n.position = i
@@ -111,8 +123,10 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 			n.parent, n.root = p, p.root
 		} else {
 			n.root = n
-			if first := slices.IndexFunc(x.snapshots, n.isBase); first >= 0 {
-				n.snapshots = x.snapshots[first:]
+			bases := bySource[n.source]
+			bases = bases[sort.Search(len(bases), func(i int) bool { return bases[i].highestSoFar >= n.After }):]
+			if first := slices.IndexFunc(bases, n.isBase); first >= 0 {
+				n.snapshots = bases[first:]
 			}
 		}
 		if n.repeated() > 0 {
@@ -128,8 +142,46 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 			break
 		}
 	}
-	x.rejected, x.namesakeUntil = x.judgeClaims(l)
-	return x
+}
+
+// basesBySource returns the eligible snapshots, oldest first, and sets their bounds.
+func (x *Index) basesBySource() map[sourceID][]*candidate {
+	bySource := map[sourceID][]*candidate{}
+	for _, s := range x.snapshots {
+		if s.eligible {
+			bySource[s.source] = append(bySource[s.source], s)
+		}
+	}
+	for _, bases := range bySource {
+		highest, lowest := int64(0), int64(math.MaxInt64)
+		for _, s := range bases {
+			highest = max(highest, s.revision)
+			s.highestSoFar = highest
+		}
+		for _, s := range slices.Backward(bases) {
+			lowest = min(lowest, s.revision)
+			s.lowestAhead = lowest
+		}
+	}
+	return bySource
+}
+
+// Only returns the index without the snapshots and segments of other timelines.
+func (x *Index) Only(keeps func(Timeline) bool) *Index {
+	kept := *x
+	kept.snapshots, kept.nodes = nil, nil
+	for _, s := range x.snapshots {
+		if !s.hasTimeline() || keeps(s.timeline()) {
+			kept.snapshots = append(kept.snapshots, new(*s))
+		}
+	}
+	for _, n := range x.nodes {
+		if keeps(n.Timeline()) {
+			kept.nodes = append(kept.nodes, &node{Segment: n.Segment, until: n.Until})
+		}
+	}
+	kept.linkChains()
+	return &kept
 }
 
 // isBase reports whether the chains of a root have every revision after a snapshot's.
@@ -150,10 +202,18 @@ func (n *node) canStartFrom(s *candidate, revision int64) bool {
 
 // firstBase returns the oldest snapshot that leads to the segment's end, or nil.
 func (n *node) firstBase() *candidate {
-	if i := slices.IndexFunc(n.root.snapshots, func(s *candidate) bool { return n.canStartFrom(s, n.Last) }); i >= 0 {
-		return n.root.snapshots[i]
+	for _, s := range n.snapshotsUpTo(n.Last) {
+		if n.canStartFrom(s, n.Last) {
+			return s
+		}
 	}
 	return nil
+}
+
+// snapshotsUpTo returns the chain's snapshots, without the last ones that are all beyond a revision.
+func (n *node) snapshotsUpTo(revision int64) []*candidate {
+	all := n.root.snapshots
+	return all[:sort.Search(len(all), func(i int) bool { return all[i].lowestAhead > revision })]
 }
 
 // Range is a period in which every time and every revision can be restored. Both ends are included.
@@ -308,7 +368,7 @@ func (x *Index) followsGap(root *node) bool {
 
 // newestBase returns the newest accepted snapshot that leads to a revision of this segment, or nil.
 func (n *node) newestBase(revision int64, accept func(*candidate) bool) *candidate {
-	for _, s := range slices.Backward(n.root.snapshots) {
+	for _, s := range slices.Backward(n.snapshotsUpTo(revision)) {
 		if n.canStartFrom(s, revision) && accept(s) {
 			return s
 		}

@@ -66,6 +66,7 @@ func TestRangesAndTargets(t *testing.T) {
 			w.describe(31, func(m *snapshot.Meta) { m.DataDisputed = true })
 			w.describe(32, func(m *snapshot.Meta) { m.EtcdUID, m.Quorum = "", nil })
 			w.describe(33, func(m *snapshot.Meta) { m.Derived = &snapshot.Derived{From: "x"} })
+			w.Attribution.Own = []string{snapshot.SnapshotName(at(10))}
 			w.describe(34, func(m *snapshot.Meta) { m.EtcdClusterID = "c2" })
 			w.describe(35, func(m *snapshot.Meta) { m.Cluster = "other" })
 			w.describe(36, func(m *snapshot.Meta) { m.Quorum.Answered = false })

@@ -148,6 +148,16 @@ func (a Archive) eachTrustedSegment(ctx context.Context, use func(Segment)) erro
 	})
 }
 
+// SegmentsOf returns the names of a timeline's trusted segments, oldest first.
+func (a Archive) SegmentsOf(ctx context.Context, t Timeline) (names []string, err error) {
+	err = a.eachTrustedSegment(ctx, func(s Segment) {
+		if s.Timeline() == t {
+			names = append(names, s.Name)
+		}
+	})
+	return names, err
+}
+
 // ListSegments lists the owner's segments, and downloads none. A caller with a catalog adds the snapshots itself.
 // The result can be large, so the caller should not keep it.
 func (a Archive) ListSegments(ctx context.Context) (Listing, error) {

@@ -39,6 +39,24 @@ func (a Archive) Named(ctx context.Context, name string) (Point, error) {
 	}
 }
 
+// Describe returns the trusted metadata of a complete snapshot, whoever its owner is. A signed snapshot needs no listing.
+func (a Archive) Describe(ctx context.Context, name string) (snapshot.Meta, error) {
+	if _, isValid := snapshot.ParseName(name); !isValid {
+		return snapshot.Meta{}, store.ErrName
+	}
+	p, err := a.Named(ctx, name)
+	if err != nil {
+		return snapshot.Meta{}, err
+	}
+	if p.Parts != nil {
+		return p.Meta(), nil
+	}
+	if object, err := a.Store.Stat(ctx, name); err != nil || object.Size != p.Base.Size {
+		return snapshot.Meta{}, cmp.Or(err, errResized)
+	}
+	return p.Base, nil
+}
+
 // isMissing includes a denial, which is how a store reports a missing object to those who may not list.
 func isMissing(err error) bool {
 	return errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrDenied)

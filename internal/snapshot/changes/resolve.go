@@ -32,6 +32,8 @@ type Point struct {
 	clockSetBack time.Duration
 	// namesakeUntil is set if latest has ignored another cluster's objects up to this later time.
 	namesakeUntil time.Time
+	// concurrent is the warning about a history that overlaps this one, if any.
+	concurrent string
 	// isIntermediate is set if a further round of the replay follows.
 	isIntermediate bool
 }
@@ -102,7 +104,14 @@ func (x *Index) search(t v1alpha1.RestoreTarget) (search, error) {
 
 func (f search) accepts(s *candidate) bool { return f.named == nil && s.eligible || f.named == s }
 
-func (f search) acceptsSource(id sourceID) bool { return f.named == nil || f.named.source == id }
+// acceptsState keeps a named base to its own timeline. A restored Talos cluster can have the same source.
+func (f search) acceptsState(id sourceID, revision int64) bool {
+	return f.named == nil || f.named.source == id && !isAcrossRestore(f.named.revision, revision)
+}
+
+func (f search) acceptsSegment(n *node) bool {
+	return f.acceptsState(n.source, n.After) || f.acceptsState(n.source, n.root.After)
+}
 
 // refuse returns an ErrTarget that names what can be restored.
 func (x *Index) refuse(why string, args ...any) error {
@@ -233,7 +242,7 @@ func (f search) covering(t time.Time) (found *node, _ error) {
 	var catchUp *node
 	for _, n := range f.nodes {
 		isElsewhere := t.After(n.until) || n.parent != nil && t.Before(n.parent.Until)
-		if isElsewhere || !f.acceptsSource(n.source) {
+		if isElsewhere || !f.acceptsSegment(n) {
 			continue
 		}
 		in := n
@@ -292,14 +301,14 @@ func (f search) latest() (Point, error) {
 			continue
 		}
 		// A member without a quorum may have been behind.
-		if s.eligible && f.acceptsSource(s.source) && (newest == nil || !s.WithoutQuorum() || s.revision >= newest.revision) {
+		if s.eligible && f.acceptsState(s.source, s.revision) && (newest == nil || !s.WithoutQuorum() || s.revision >= newest.revision) {
 			newest = s
 		}
 	}
 	var tail *node
 	for _, n := range f.nodes {
 		// The last upload of a former leader may be the newest and not the furthest.
-		if f.acceptsSource(n.source) && (tail == nil || n.source != tail.source || n.Last >= tail.Last || n.root != tail.root && n.root.From.After(tail.Until)) {
+		if f.acceptsSegment(n) && (tail == nil || n.source != tail.source || n.Last >= tail.Last || n.root != tail.root && n.root.From.After(tail.Until)) {
 			tail = n
 		}
 	}
@@ -323,7 +332,7 @@ func (f search) latest() (Point, error) {
 		p.Time = tail.until
 	}
 	// What is remembered may be of a later source than the named snapshot's.
-	elsewhere := slices.ContainsFunc(f.nodes, func(n *node) bool { return !f.acceptsSource(n.source) && n.Last >= f.recorded.Revision })
+	elsewhere := slices.ContainsFunc(f.nodes, func(n *node) bool { return !f.acceptsSegment(n) && n.Last >= f.recorded.Revision })
 	if p.Revision < f.recorded.Revision && !p.Base.Time.After(f.recorded.Until) && !elsewhere {
 		return Point{}, f.refuse("%s", f.missingTail(p.Revision).Message)
 	}

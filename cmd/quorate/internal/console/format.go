@@ -56,6 +56,8 @@ var formats = template.FuncMap{
 // originOf marks a snapshot that is not an ordinary one.
 func originOf(s v1alpha1.Snapshot) string {
 	switch {
+	case s.Concurrent:
+		return "of a concurrent history"
 	case s.Imported:
 		return "imported"
 	case s.DerivedFrom != "":
