@@ -65,8 +65,9 @@ func newBackupCommandOf(o *options) *cobra.Command {
 	for _, newReader := range []func(*options) *cobra.Command{
 		newListCommand, newVerifyCommand, newKeysCommand, newGetCommand, newHistoryCommand, newDiffCommand, newExportCommand, newSaveCommand, newUsageCommand,
 	} {
-		cmd.AddCommand(o.offline.extend(newReader(o)))
+		cmd.AddCommand(o.offline.extend(newReader(o), "Permission to list and read is enough."))
 	}
+	cmd.AddCommand(o.offline.extend(newDeleteCommand(o), "They must allow deletions."))
 	return cmd
 }
 

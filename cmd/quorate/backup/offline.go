@@ -26,7 +26,7 @@ import (
 )
 
 const offlineHelp = `With --store instead of BACKUP, and --identity or --bundle, Kubernetes is not needed.
-` + cli.StoreCredentialsHelp + ` Permission to list and read is enough.`
+` + cli.StoreCredentialsHelp
 
 const (
 	// unnamed is the name of a backup that is known only from its store. It is no valid name in Kubernetes.
@@ -48,7 +48,7 @@ type offlineOptions struct {
 func (o *offlineOptions) isSet() bool { return o.store.Location != "" }
 
 // extend lets --store take the place of a command's first argument, BACKUP.
-func (o *offlineOptions) extend(cmd *cobra.Command) *cobra.Command {
+func (o *offlineOptions) extend(cmd *cobra.Command, permissions string) *cobra.Command {
 	flags := pflag.NewFlagSet("offline", pflag.ContinueOnError)
 	o.store.AddFlags(flags, "Replaces BACKUP.")
 	flags.StringVar(&o.identity, "identity", "", "With --store: the file with the backup's age identity.")
@@ -57,7 +57,7 @@ func (o *offlineOptions) extend(cmd *cobra.Command) *cobra.Command {
 		flags.StringVar(&o.bundle, "bundle", "", "With --store: the file with the Talos secrets bundle.")
 	}
 	cmd.Flags().AddFlagSet(flags)
-	cmd.Long += "\n\n" + offlineHelp
+	cmd.Long += "\n\n" + offlineHelp + " " + permissions
 	run, checkArgs := cmd.RunE, cmd.Args
 	withBackup := func(args []string) []string {
 		if o.isSet() {
@@ -164,7 +164,7 @@ func (w *workspace) connectToStore(ctx context.Context) (*backup.Cluster, error)
 	screen.Waiting(w.stderr, "Waiting for the object store")
 	ctx, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
 	defer cancel()
-	clusters, err := backup.Discover(ctx, objects, keys)
+	clusters, err := backup.Discover(ctx, backup.ReadMetadataOnce(objects), keys)
 	if err != nil {
 		return nil, progress.Explain(ctx, w.offline.explainNoCluster(err))
 	}
