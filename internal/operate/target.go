@@ -89,7 +89,7 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 // addEarlierEtcds mentions the data of earlier Etcds that the current one has not been restored from.
 func (p *EtcdPlan) addEarlierEtcds(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup) {
 	for _, earlier := range b.Status.EarlierEtcds {
-		if !isRestoredSince(e, earlier.Revision) {
+		if changes.LacksStateOf(earlier, e.Status.Origin, cmp.Or(e.Status.Lineage, &v1alpha1.Lineage{}).Revision) {
 			p.EarlierEtcds = append(p.EarlierEtcds, earlier)
 		}
 	}

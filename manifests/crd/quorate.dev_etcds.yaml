@@ -569,15 +569,16 @@ spec:
                     type: integer
                   restoreFrom:
                     description: |-
-                      restoreFrom creates this Etcd from a snapshot, with a new cluster ID. It
-                      can be added only at creation, and can be corrected until the cluster has
-                      formed. After that it has no effect.
+                      restoreFrom creates this Etcd from a backup, with a new cluster ID. It can be
+                      corrected until the cluster has formed. After that it has no effect, and can
+                      be added or changed for the case that the Etcd has to be created again.
                     properties:
                       allowOutdated:
                         description: |-
-                          allowOutdated restores the snapshot even if the store has newer snapshots
-                          of a later Etcd with this name. Without it, the Etcd waits in that case,
-                          because restoreFrom was probably left over from an earlier restore.
+                          allowOutdated restores the data even if an earlier Etcd with this name has
+                          left newer data, in this store or in that of one of this Etcd's EtcdBackups.
+                          Without it, the Etcd waits in that case, because restoreFrom was probably
+                          left over from an earlier restore.
                         type: boolean
                       identityRef:
                         description: |-
@@ -1681,7 +1682,7 @@ spec:
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
                   joined the existing cluster as a voting member. ClusterShared, Paused,
                   VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-                  Reconciling and Stalled are present only while True.
+                  DataOutdated, Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2075,6 +2076,46 @@ spec:
                     maxProperties: 32
                     type: object
                 type: object
+              origin:
+                description: |-
+                  origin shows which data of earlier Etcds with this name the Etcd lacks. A
+                  quorum recovery keeps it, and a restore replaces it.
+                properties:
+                  empty:
+                    description: empty is true if the Etcd started without data.
+                    type: boolean
+                  rebuilds:
+                    description: |-
+                      rebuilds lists the last times that the data went through
+                      spec.etcd.restoreFrom, oldest first, at most 4.
+                    items:
+                      description: |-
+                        Rebuild is the creation of an Etcd from a backup. The Etcd lacks what earlier
+                        Etcds with its name wrote between dataTime and time.
+                      properties:
+                        dataTime:
+                          description: |-
+                            dataTime is the time of the last state that was restored, or left out on
+                            purpose. It is unset if the data is of an Etcd with another name.
+                          format: date-time
+                          type: string
+                        revision:
+                          description: revision is the etcd revision of that state.
+                          format: int64
+                          minimum: 0
+                          type: integer
+                        time:
+                          description: time is when the Etcd was restored.
+                          format: date-time
+                          type: string
+                      required:
+                      - revision
+                      - time
+                      type: object
+                    maxItems: 4
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               recovery:
                 description: recovery is the restore or quorum recovery in progress,
                   if any.
@@ -2133,6 +2174,45 @@ spec:
                       restoreFrom.
                     maxLength: 253
                     type: string
+                  origin:
+                    description: origin becomes the Etcd's status.origin once a restore
+                      has replaced the data.
+                    properties:
+                      empty:
+                        description: empty is true if the Etcd started without data.
+                        type: boolean
+                      rebuilds:
+                        description: |-
+                          rebuilds lists the last times that the data went through
+                          spec.etcd.restoreFrom, oldest first, at most 4.
+                        items:
+                          description: |-
+                            Rebuild is the creation of an Etcd from a backup. The Etcd lacks what earlier
+                            Etcds with its name wrote between dataTime and time.
+                          properties:
+                            dataTime:
+                              description: |-
+                                dataTime is the time of the last state that was restored, or left out on
+                                purpose. It is unset if the data is of an Etcd with another name.
+                              format: date-time
+                              type: string
+                            revision:
+                              description: revision is the etcd revision of that state.
+                              format: int64
+                              minimum: 0
+                              type: integer
+                            time:
+                              description: time is when the Etcd was restored.
+                              format: date-time
+                              type: string
+                          required:
+                          - revision
+                          - time
+                          type: object
+                        maxItems: 4
+                        type: array
+                        x-kubernetes-list-type: atomic
+                    type: object
                   safetySnapshot:
                     description: |-
                       safetySnapshot is set if a safety snapshot has all the data that the
@@ -2918,14 +2998,15 @@ spec:
               == (self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
             || oldSelf.spec.?etcd.?peerTLS.hasValue() && has(oldSelf.status.trusted) && oldSelf.status.trusted.contains('-quorate-pee')
         - fieldPath: .spec.etcd
-          message: 'Setting restoreFrom on an existing Etcd is refused: it would have
-            no effect. Restore this Etcd with quorate restore etcd, or create a new
-            Etcd. (restore-from-at-creation)'
+          message: 'Adding restoreFrom while the cluster is forming is refused: its
+            members may already be starting without data. To restore now, delete this
+            Etcd and create it with restoreFrom. For a later rebuild, add the field
+            once status.clusterID is set. (restore-from-at-creation)'
           reason: FieldValueForbidden
           rule: |-
             !self.spec.?etcd.?restoreFrom.hasValue()
             || oldSelf.spec.?etcd.?restoreFrom.hasValue()
-              && (!oldSelf.?status.?clusterID.hasValue() || self.spec.etcd.restoreFrom == oldSelf.spec.etcd.restoreFrom)
+            || oldSelf.?status.?clusterID.hasValue()
         - fieldPath: .spec.replicas
           message: Scaling in is refused while members are joining or bootstrap members
             are being removed. Wait until condition ScaleOperationInProgress is False,

@@ -289,16 +289,16 @@ spec:
                 self.retention + self.keep.?daily.orValue(0) + self.keep.?weekly.orValue(0) + self.keep.?monthly.orValue(0) <= 400
             - fieldPath: .lifecycleExpirationDays
               message: 'This spec.lifecycleExpirationDays is refused: so many objects
-                would accumulate that backups would stop. Hourly snapshots allow 90
-                days, more frequent ones allow proportionally fewer, and a continuous
-                backup allows three days for each second of its interval. Take snapshots
-                less often, raise spec.continuous.interval, or lower the age of the
-                bucket''s rule and this field. (lifecycle-too-long-talos)'
+                would accumulate that Quorate could not list them all. Hourly snapshots
+                allow 366 days, more frequent ones allow proportionally fewer, and
+                a continuous backup allows three days for each second of its interval.
+                Take snapshots less often, raise spec.continuous.interval, or lower
+                the age of the bucket''s rule and this field. (lifecycle-too-long-talos)'
               reason: FieldValueInvalid
               rule: |-
                 !has(self.lifecycleExpirationDays) ||
-                (self.lifecycleExpirationDays <= 90 || !self.schedule.matches('^(@hourly|[^ ]+( +[*]){4})$')) &&
-                (!self.schedule.matches('^[*]/[0-9]{1,2}( +[*]){4}$') || 2 * self.lifecycleExpirationDays <= 3 * int(self.schedule.find('[0-9]+'))) &&
+                (self.lifecycleExpirationDays <= 366 || !self.schedule.matches('^(@hourly|[^ ]+( +[*]){4})$')) &&
+                (!self.schedule.matches('^[*]/[0-9]{1,2}( +[*]){4}$') || self.lifecycleExpirationDays <= 6 * int(self.schedule.find('[0-9]+'))) &&
                 (!has(self.continuous) || self.lifecycleExpirationDays <= 3 * duration(self.continuous.interval).getSeconds())
             - fieldPath: .lifecycleExpirationDays
               message: 'This spec.lifecycleExpirationDays is refused: the bucket would
@@ -493,22 +493,29 @@ spec:
                 type: integer
               otherSnapshots:
                 description: |-
-                  otherSnapshots lists the imported and derived snapshots and the first parts
-                  of safety snapshots, newest first, at most 500. They count as no backup and
-                  are never the default snapshot.
+                  otherSnapshots lists the imported, derived and concurrent snapshots and the
+                  first parts of safety snapshots, newest first, at most 500. They count as no
+                  backup and are never the default snapshot.
                 items:
                   description: Snapshot describes a snapshot in the object store.
                   properties:
                     additional:
                       description: |-
-                        additional is true if the snapshot was taken only for the continuous
-                        backup. It does not count towards the retention, and is deleted when the
-                        window no longer needs it.
+                        additional is true if the snapshot was taken only for the continuous backup,
+                        or after a restore. It does not count towards the retention. It is deleted
+                        when the window no longer needs it or, without a window, together with the
+                        snapshot before it.
                       type: boolean
                     authenticationEnabled:
                       description: |-
                         authenticationEnabled is true if the snapshot's metadata says that etcd
                         required authentication. Older versions of Quorate did not record that.
+                      type: boolean
+                    concurrent:
+                      description: |-
+                        concurrent is true if the snapshot was taken of another cluster that ran at
+                        the same time with this backup's name and keys, such as a restored copy. It
+                        is listed in otherSnapshots, and is never deleted.
                       type: boolean
                     dataDisputed:
                       description: |-
@@ -539,6 +546,12 @@ spec:
                         and the changes since then. Quorate can restore it, and merges the parts
                         into an object with this name after the restore.
                       type: boolean
+                    keptUntil:
+                      description: |-
+                        keptUntil is set if somebody has put the snapshot back into the object
+                        store. It is not deleted before that time, whatever the retention.
+                      format: date-time
+                      type: string
                     metadataSum:
                       description: |-
                         metadataSum is the checksum of an unsigned snapshot's metadata when it was
@@ -565,6 +578,47 @@ spec:
                       format: int64
                       minimum: 0
                       type: integer
+                    origin:
+                      description: |-
+                        origin is the status.origin of an Etcd that had been restored or recovered
+                        when the snapshot was taken.
+                      properties:
+                        empty:
+                          description: empty is true if the Etcd started without data.
+                          type: boolean
+                        rebuilds:
+                          description: |-
+                            rebuilds lists the last times that the data went through
+                            spec.etcd.restoreFrom, oldest first, at most 4.
+                          items:
+                            description: |-
+                              Rebuild is the creation of an Etcd from a backup. The Etcd lacks what earlier
+                              Etcds with its name wrote between dataTime and time.
+                            properties:
+                              dataTime:
+                                description: |-
+                                  dataTime is the time of the last state that was restored, or left out on
+                                  purpose. It is unset if the data is of an Etcd with another name.
+                                format: date-time
+                                type: string
+                              revision:
+                                description: revision is the etcd revision of that
+                                  state.
+                                format: int64
+                                minimum: 0
+                                type: integer
+                              time:
+                                description: time is when the Etcd was restored.
+                                format: date-time
+                                type: string
+                            required:
+                            - revision
+                            - time
+                            type: object
+                          maxItems: 4
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      type: object
                     revision:
                       description: revision is the etcd revision of the snapshot.
                       format: int64
@@ -658,14 +712,21 @@ spec:
                   properties:
                     additional:
                       description: |-
-                        additional is true if the snapshot was taken only for the continuous
-                        backup. It does not count towards the retention, and is deleted when the
-                        window no longer needs it.
+                        additional is true if the snapshot was taken only for the continuous backup,
+                        or after a restore. It does not count towards the retention. It is deleted
+                        when the window no longer needs it or, without a window, together with the
+                        snapshot before it.
                       type: boolean
                     authenticationEnabled:
                       description: |-
                         authenticationEnabled is true if the snapshot's metadata says that etcd
                         required authentication. Older versions of Quorate did not record that.
+                      type: boolean
+                    concurrent:
+                      description: |-
+                        concurrent is true if the snapshot was taken of another cluster that ran at
+                        the same time with this backup's name and keys, such as a restored copy. It
+                        is listed in otherSnapshots, and is never deleted.
                       type: boolean
                     dataDisputed:
                       description: |-
@@ -696,6 +757,12 @@ spec:
                         and the changes since then. Quorate can restore it, and merges the parts
                         into an object with this name after the restore.
                       type: boolean
+                    keptUntil:
+                      description: |-
+                        keptUntil is set if somebody has put the snapshot back into the object
+                        store. It is not deleted before that time, whatever the retention.
+                      format: date-time
+                      type: string
                     metadataSum:
                       description: |-
                         metadataSum is the checksum of an unsigned snapshot's metadata when it was
@@ -722,6 +789,47 @@ spec:
                       format: int64
                       minimum: 0
                       type: integer
+                    origin:
+                      description: |-
+                        origin is the status.origin of an Etcd that had been restored or recovered
+                        when the snapshot was taken.
+                      properties:
+                        empty:
+                          description: empty is true if the Etcd started without data.
+                          type: boolean
+                        rebuilds:
+                          description: |-
+                            rebuilds lists the last times that the data went through
+                            spec.etcd.restoreFrom, oldest first, at most 4.
+                          items:
+                            description: |-
+                              Rebuild is the creation of an Etcd from a backup. The Etcd lacks what earlier
+                              Etcds with its name wrote between dataTime and time.
+                            properties:
+                              dataTime:
+                                description: |-
+                                  dataTime is the time of the last state that was restored, or left out on
+                                  purpose. It is unset if the data is of an Etcd with another name.
+                                format: date-time
+                                type: string
+                              revision:
+                                description: revision is the etcd revision of that
+                                  state.
+                                format: int64
+                                minimum: 0
+                                type: integer
+                              time:
+                                description: time is when the Etcd was restored.
+                                format: date-time
+                                type: string
+                            required:
+                            - revision
+                            - time
+                            type: object
+                          maxItems: 4
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      type: object
                     revision:
                       description: revision is the etcd revision of the snapshot.
                       format: int64

@@ -61,15 +61,16 @@ spec:
   - expression: |-
       variables.spec == null || (
       !has(variables.spec.lifecycleExpirationDays) ||
-      (variables.spec.lifecycleExpirationDays <= 90 || !variables.spec.schedule.matches('^(@hourly|[^ ]+( +[*]){4})$')) &&
-      (!variables.spec.schedule.matches('^[*]/[0-9]{1,2}( +[*]){4}$') || 2 * variables.spec.lifecycleExpirationDays <= 3 * int(variables.spec.schedule.find('[0-9]+'))) &&
+      (variables.spec.lifecycleExpirationDays <= 366 || !variables.spec.schedule.matches('^(@hourly|[^ ]+( +[*]){4})$')) &&
+      (!variables.spec.schedule.matches('^[*]/[0-9]{1,2}( +[*]){4}$') || variables.spec.lifecycleExpirationDays <= 6 * int(variables.spec.schedule.find('[0-9]+'))) &&
       (!has(variables.spec.continuous) || variables.spec.lifecycleExpirationDays <= 3 * duration(variables.spec.continuous.interval).getSeconds())
       ) ? true : variables.spec == variables.oldSpec
     message: 'This spec.lifecycleExpirationDays is refused: so many objects would
-      accumulate that backups would stop. Hourly snapshots allow 90 days, more frequent
-      ones allow proportionally fewer, and a continuous backup allows three days for
-      each second of its interval. Take snapshots less often, raise spec.continuous.interval,
-      or lower the age of the bucket''s rule and this field. (lifecycle-too-long)'
+      accumulate that Quorate could not list them all. Hourly snapshots allow 366
+      days, more frequent ones allow proportionally fewer, and a continuous backup
+      allows three days for each second of its interval. Take snapshots less often,
+      raise spec.continuous.interval, or lower the age of the bucket''s rule and this
+      field. (lifecycle-too-long)'
     reason: Invalid
   - expression: |-
       variables.spec == null || (

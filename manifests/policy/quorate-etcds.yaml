@@ -376,10 +376,12 @@ spec:
       oldObject == null || (
       !object.spec.?etcd.?restoreFrom.hasValue()
       || oldObject.spec.?etcd.?restoreFrom.hasValue()
-        && (!oldObject.?status.?clusterID.hasValue() || object.spec.etcd.restoreFrom == oldObject.spec.etcd.restoreFrom)
+      || oldObject.?status.?clusterID.hasValue()
       )
-    message: 'Setting restoreFrom on an existing Etcd is refused: it would have no
-      effect. Restore this Etcd with quorate restore etcd, or create a new Etcd. (restore-from-at-creation)'
+    message: 'Adding restoreFrom while the cluster is forming is refused: its members
+      may already be starting without data. To restore now, delete this Etcd and create
+      it with restoreFrom. For a later rebuild, add the field once status.clusterID
+      is set. (restore-from-at-creation)'
     reason: Forbidden
   - expression: |-
       variables.specEtcdRestoreFromObjectStore == null || (

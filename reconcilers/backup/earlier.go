@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // restoreCommand returns a command for a predecessor's last state, which changes no cluster.
@@ -28,8 +29,8 @@ func restoreCommand(b v1alpha1.Backup, s changes.LastState) string {
 }
 
 // earlierText returns a sentence for the condition Ready, unless the Etcd has been restored since its predecessor.
-func earlierText(kind string, all []v1alpha1.EarlierEtcd, revision int64) string {
-	if len(all) == 0 || snapshot.IsRestoredSince(all[0].Revision, revision) {
+func earlierText(kind string, all []v1alpha1.EarlierEtcd, newest snapshot.Meta) string {
+	if len(all) == 0 || !changes.LacksStateOf(all[0], stored.OriginOf(newest), newest.Revision) {
 		return ""
 	}
 	predecessor := "an earlier Etcd with this name"

@@ -138,6 +138,7 @@ func (c *etcdSubject) Members(ctx context.Context, meta *snapshot.Meta) ([]store
 func (c *etcdSubject) identify(meta *snapshot.Meta) {
 	meta.EtcdUID, meta.EtcdClusterID = string(c.etcd.UID), string(c.etcd.Status.ClusterID)
 	meta.DataDisputed = c.etcd.Status.Repair.DataDisputed
+	backup.SetOrigin(meta, c.etcd)
 }
 
 // Pinned returns the snapshots that unfinished operations name. While the members have different data, and until the

@@ -58,7 +58,7 @@ func (c *summary) setReady() {
 		}
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	default:
-		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.out.EarlierEtcds, c.out.Catalog.Taken[0].Revision))
+		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.out.EarlierEtcds, c.out.Catalog.Taken[0].Meta))
 	}
 }
 

@@ -181,12 +181,14 @@ type Check struct {
 
 // NextCheck returns the check of the newest snapshot that recorded changes lead to, or false if there is none.
 func (x *Index) NextCheck() (Check, bool) {
+	// An idle cluster has thousands of empty segments, and of snapshots with one revision.
+	changed := slices.DeleteFunc(slices.Clone(x.nodes), func(n *node) bool { return n.After == n.Last })
 	for _, to := range slices.Backward(x.snapshots) {
 		// A safety snapshot may have been merged from the same segments, and would then confirm nothing.
 		if to.Digest == "" || to.UndoOf != "" || !to.eligible {
 			continue
 		}
-		for _, n := range slices.Backward(x.nodes) {
+		for _, n := range slices.Backward(changed) {
 			if n.After >= to.revision || !n.canStartFrom(to, n.Last) {
 				continue
 			}

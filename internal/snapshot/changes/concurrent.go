@@ -326,7 +326,8 @@ func (h Histories) isShared(target v1alpha1.RestoreTarget, a, b Timeline) bool {
 	return target.Revision > 0 && target.Revision <= min(first.last, second.last)
 }
 
-// CheckSuccessorIn is CheckSuccessor with an index of every Etcd of the name. A copy that ran beside a cluster is not its predecessor.
+// CheckSuccessorIn returns a SuccessorError if a point is of an empty or outdated successor. The index must have every
+// Etcd of the name. A copy that ran beside a cluster is not its predecessor.
 func (a Archive) CheckSuccessorIn(x *Index, p Point) error {
 	if h, own := a.HistoriesIn(x), TimelineOf(&p.Base); len(h.rivals) > 0 {
 		x = x.Only(func(t Timeline) bool {

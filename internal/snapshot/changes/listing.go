@@ -23,8 +23,8 @@ const (
 	reportedFrom = 5_000
 	// maxEarlier bounds the sources of earlier Etcds that a listing describes.
 	maxEarlier = 1_000
-	// maxInventory is the memory for about 5,000 snapshots, ten times the longest retention.
-	maxInventory = 64 << 20
+	// maxInventory is the memory for about 20,000 snapshots. A listing omits the oldest of any more.
+	maxInventory = 40 << 20
 )
 
 // A segment takes about 500 bytes in a listing and its index. Tests lower these numbers.
@@ -246,6 +246,10 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 	found, err := stored.Reader{Store: a.Store, Key: a.Key, Known: a.Known, Owns: owns, MaxWeight: maxInventory}.Read(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if at, isIncomplete := snapshot.ParseName(found.OmittedBefore); isIncomplete {
+		text := "the prefix has too many snapshots, so those before " + found.OmittedBefore + " can be used only by name, without a target"
+		l.Rejected = append(l.Rejected, Problem{at, text})
 	}
 	sizes := map[string]int64{}
 	for _, object := range found.Snapshots {

@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -47,6 +46,12 @@ func IsLeftOut(origin *v1alpha1.DataOrigin, at time.Time, revision int64) bool {
 	})
 }
 
+// LacksStateOf reports whether the Etcd with an origin, at a revision, has not been restored with an earlier Etcd's last state.
+func LacksStateOf(earlier v1alpha1.EarlierEtcd, origin *v1alpha1.DataOrigin, revision int64) bool {
+	isRestored := snapshot.IsRestoredSince(earlier.Revision, WithoutRecoveries(origin, revision))
+	return !isRestored || IsLeftOut(origin, earlier.Time.Time, earlier.Revision)
+}
+
 // SuccessorError refuses to choose the state of a cluster that has started empty, or with outdated data, in place of another one.
 type SuccessorError struct {
 	// Snapshot leads to the successor's Revision, and EarlierSnapshot to the predecessor's EarlierRevision.
@@ -68,31 +73,6 @@ func (e *SuccessorError) Error() string {
 
 // Is implements errors.Is.
 func (e *SuccessorError) Is(target error) bool { return target == ErrTarget }
-
-// CheckSuccessor returns a SuccessorError if latest has selected an empty or outdated successor, unless the target names its base.
-func (a Archive) CheckSuccessor(ctx context.Context, p Point, target v1alpha1.RestoreTarget) error {
-	if !target.Latest || target.BaseSnapshot != "" {
-		return nil
-	}
-	a.Owner.EtcdUID = ""
-	return a.UseIndex(ctx, func(x *Index) error { return x.checkSuccessor(p) })
-}
-
-// ResolveForTalos is Resolve and CheckSuccessor with one listing, which is enough for an owner without a UID.
-func (a Archive) ResolveForTalos(ctx context.Context, target v1alpha1.RestoreTarget) (Point, error) {
-	if !target.Latest || target.BaseSnapshot != "" {
-		return a.Resolve(ctx, target)
-	}
-	var p Point
-	err := a.UseIndex(ctx, func(x *Index) (err error) {
-		p, err = a.ResolveIn(ctx, x, target)
-		if err != nil {
-			return err
-		}
-		return x.checkSuccessor(p)
-	})
-	return p, err
-}
 
 func (x *Index) checkSuccessor(p Point) error {
 	origin := stored.OriginOf(p.Base)

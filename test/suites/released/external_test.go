@@ -83,7 +83,7 @@ func TestExternalHistoriesStayApart(t *testing.T) {
 	latest := v1alpha1.RestoreTarget{Latest: true}
 	point := b.resolve(t, latest)
 	wantPoint(t, b.archive, point, b.states[endOfSecondHistory], leasesWithKeys)
-	err := b.archive.CheckSuccessor(t.Context(), point, latest)
+	err := b.archive.UseIndex(t.Context(), func(x *changes.Index) error { return b.archive.CheckSuccessorIn(x, point) })
 	refusal, isRefused := errors.AsType[*changes.SuccessorError](err)
 	if !isRefused || refusal.EarlierSnapshot != earlier.Name {
 		t.Fatalf("got %v, want a refusal that names %s", err, earlier.Name)

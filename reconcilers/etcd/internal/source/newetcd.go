@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,22 +23,19 @@ type newEtcd struct {
 // resolveForNewEtcd refuses a point that is probably not what the manifest was written for.
 func (b *build) resolveForNewEtcd(ctx context.Context) (changes.Point, error) {
 	e := b.newEtcd
-	p, err := b.repository.Resolve(ctx, b.target)
+	s, err := b.repository.Select(ctx, backup.Request{Purpose: backup.ToRestore, Target: &b.target, AllowOutdated: e.From.AllowOutdated})
+	p := s.Point
+	_, isSuccessor := errors.AsType[*changes.SuccessorError](err)
 	switch {
 	case errors.Is(err, changes.ErrTarget) && b.mayBeRecordedSoon(ctx):
 		return p, InProgressError(fmt.Sprintf("Waiting for the recording to reach %s in the object store, which can be five minutes behind an idle cluster.", conditions.Time(b.target.Time.Time)))
-	case err != nil:
+	case err != nil && !isSuccessor:
 		return p, err
 	case p.MayOpen() && !e.hasAuth && b.target.BaseSnapshot == "":
 		return p, fmt.Errorf("the source may have required authentication at the target, and the restore would disable authentication. "+
 			"Set spec.etcd.auth, or accept that by setting spec.etcd.restoreFrom.target.baseSnapshot to %s", p.Base.Name)
-	case e.From.AllowOutdated:
-		return p, nil
 	}
-	if err := e.Check(p); err != nil {
-		return p, err
-	}
-	return p, b.repository.CheckSuccessor(ctx, p, b.target)
+	return p, cmp.Or(e.Check(p), err) // Newer data in another store is the more useful advice.
 }
 
 // storeLag is how long the store may lack a time that a backup's status lists, with a minute for the upload.

@@ -189,12 +189,8 @@ func (r *Source) readBackup(ctx context.Context) (*v1alpha1.EtcdBackup, error) {
 // Resolve finds the state that the target of an operation selects. It refuses a latest state that would undo a
 // restore, or is that of an empty or outdated successor. startRevision is the result of StartRevision.
 func Resolve(ctx context.Context, a backup.Repository, target v1alpha1.RestoreTarget, startRevision int64) (changes.Point, error) {
-	a.AllowUndo = true
-	point, err := a.Resolve(ctx, target)
-	if err != nil {
-		return point, err
-	}
-	return point, cmp.Or(a.CheckSuccessor(ctx, point, target), point.CheckUndo(target, startRevision))
+	s, err := a.Select(ctx, backup.Request{Purpose: backup.ToRestore, Target: &target, StartRevision: startRevision})
+	return s.Point, err
 }
 
 // StartRevision returns the revision at which the current data of an Etcd began.
