@@ -37,13 +37,16 @@ type Catalog struct {
 	// OmittedBefore is set if the store has too many snapshots to list. Those with an earlier name are in no field.
 	OmittedBefore string
 
-	// From sets the fields below. Current is the cluster that is backed up now, or zero if that is unknown.
+	// SeenBy sets the fields below. Current is the cluster that is backed up now, or zero if that is unknown.
 	Current changes.Source
+	// AwaitsSnapshot is set after a restore, and while it is unclear which snapshots are that cluster's. Nothing is pruned then.
+	AwaitsSnapshot bool
 	// Concurrent are the snapshots of clusters that have run beside the current one, newest first.
 	Concurrent []Entry
 	// concurrent has their timelines, and spared further ones of which nothing is deleted.
 	concurrent, spared map[changes.Timeline]bool
-	// witness names the current cluster's oldest snapshot. Without it, a concurrent cluster would pass for a predecessor.
+	// witness names the current cluster's oldest snapshot. Without it, a concurrent cluster would pass for a predecessor,
+	// and a predecessor's week would never end.
 	witness string
 }
 
@@ -58,7 +61,7 @@ type Entry struct {
 	isConcurrent bool
 }
 
-// isAdditional reports whether a snapshot stays only for as long as recorded changes need it.
+// isAdditional reports whether a snapshot takes no place in the retention, because a recording or a restore has caused it.
 func (e Entry) isAdditional() bool { return e.Kind().IsTaken() && !e.Kind().CountsForRetention() }
 
 // isOfRestore reports whether a restore took the snapshot.

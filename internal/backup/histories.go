@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
@@ -17,26 +19,16 @@ type Restore struct {
 	Revision int64
 }
 
-func (r Restore) precedes(m *snapshot.Meta) bool {
-	return m.Time.UnixMilli() >= r.Began && m.Revision >= r.Revision
-}
-
-// LacksSnapshotAfter reports whether the default snapshot would still have the data that a restore has replaced.
-func (c Catalog) LacksSnapshotAfter(r Restore, now time.Time) bool {
-	return r != Restore{} && !slices.ContainsFunc(c.Taken, func(e Entry) bool {
-		isOfEtcd := c.Current.EtcdUID == "" || e.EtcdClusterID == c.Current.EtcdClusterID
-		return isOfEtcd && e.Kind().MayBeDefault() && !e.isAhead(now) && r.precedes(&e.Meta)
-	})
-}
-
-// Viewpoint is what a backup knows about its own cluster.
+// Viewpoint is what a backup knows about its own cluster. A restore of Kubernetes may have reverted most of it.
 type Viewpoint struct {
-	Source      changes.Source
+	Source changes.Source
+	// IsConfirmed is set if a member has just shown that Source runs.
+	IsConfirmed bool
 	LastRestore Restore
 	// LastTaken is a snapshot that this process has taken since that restore, or nil.
 	LastTaken *snapshot.Meta
-	// LastListed names the newest snapshot in the status, which a restore may have reverted.
-	LastListed string
+	// Listed are the snapshots in the status, in its order.
+	Listed []v1alpha1.Snapshot
 }
 
 func (v Viewpoint) matches(m *snapshot.Meta) bool {
@@ -44,46 +36,98 @@ func (v Viewpoint) matches(m *snapshot.Meta) bool {
 	return agree(m.EtcdUID, v.Source.EtcdUID) && agree(m.EtcdClusterID, v.Source.EtcdClusterID)
 }
 
-// ownSnapshot returns a snapshot of the running cluster, or nil. A copy of a Talos cluster can have the same source.
-func (v Viewpoint) ownSnapshot(taken []Entry, now time.Time) (own *snapshot.Meta) {
-	// A TalosCluster's status can lag behind etcd, which the snapshot has asked.
-	if v.LastTaken != nil && (v.LastTaken.EtcdUID == "" || v.matches(v.LastTaken)) {
-		return v.LastTaken
-	}
-	for i := range taken {
-		m := &taken[i].Meta
-		if v.matches(m) && !taken[i].isAhead(now) && (own == nil || m.Name == v.LastListed && v.LastRestore.precedes(m)) {
-			own = m
+// periods leaves out what precedes a fall of the revision. A Talos cluster that starts empty returns to its first timeline.
+func (c Catalog) periods(now time.Time) changes.Periods {
+	all, lowest := changes.Periods{}, map[changes.Timeline]int64{}
+	for _, e := range c.Taken {
+		t := changes.TimelineOf(&e.Meta)
+		if later, ok := lowest[t]; e.isAhead(now) || ok && e.Revision > later {
+			continue
+		}
+		all.AddSnapshot(&e.Meta)
+		if e.EtcdUID == "" && e.Fresh() {
+			lowest[t] = e.Revision
 		}
 	}
-	return own
+	return all
 }
 
-// From returns the catalog as one cluster's backup sees it. The snapshots of clusters that have run at the same
-// time move from Taken to Concurrent, so that they count for neither the schedule nor the retention.
-func (c Catalog) From(v Viewpoint, now time.Time) Catalog {
-	periods, own := changes.Periods{}, changes.Timeline{}
+// ownTimeline returns the most likely timeline of the backup's cluster, or zero. It is in doubt if another cluster has
+// written last, or if a copy of a Talos cluster has the same source.
+func (c Catalog) ownTimeline(v Viewpoint, periods changes.Periods, now time.Time) (own changes.Timeline, isInDoubt bool) {
+	var newest changes.Timeline
+	candidates := map[changes.Timeline]bool{}
 	for _, e := range c.Taken {
-		if !e.isAhead(now) {
-			periods.AddSnapshot(&e.Meta)
+		t := changes.TimelineOf(&e.Meta)
+		if e.isAhead(now) || c.concurrent[t] && !v.IsConfirmed {
+			continue
+		}
+		newest = cmp.Or(newest, t)
+		if !v.matches(&e.Meta) || periods[t].From.UnixMilli() < v.LastRestore.Began {
+			continue
+		}
+		if len(candidates) == 0 || len(v.Listed) > 0 && e.Name == v.Listed[0].Name {
+			own = t
+		}
+		candidates[t] = true
+	}
+	for t := range candidates {
+		isInDoubt = isInDoubt || own != newest || periods.Overlap(own, t)
+	}
+	return own, isInDoubt && !v.IsConfirmed
+}
+
+// lacksSnapshotAfter reports whether the default snapshot would still have the data that a restore has replaced.
+func (c Catalog) lacksSnapshotAfter(r Restore, own changes.Timeline) bool {
+	return r != Restore{} && !slices.ContainsFunc(c.Taken, func(e Entry) bool {
+		return e.Kind().MayBeDefault() && e.Revision >= r.Revision && changes.TimelineOf(&e.Meta) == own
+	})
+}
+
+// SeenBy returns the catalog as one cluster's backup sees it. The snapshots of clusters that have run at the same
+// time move from Taken to Concurrent, so that they count for neither the schedule nor the retention.
+func (c Catalog) SeenBy(v Viewpoint, now time.Time) Catalog {
+	c.Current, c.concurrent = v.Source, map[changes.Timeline]bool{}
+	for _, s := range v.Listed { // A copy stays one after the original has been restored.
+		if i, found := search(c.Taken, s.Name); found && s.Concurrent {
+			c.concurrent[changes.TimelineOf(&c.Taken[i].Meta)] = true
 		}
 	}
-	c.Current, c.concurrent = v.Source, map[changes.Timeline]bool{}
-	if m := v.ownSnapshot(c.Taken, now); m != nil {
-		own = changes.TimelineOf(m)
+	periods := c.periods(now)
+	own, isInDoubt := c.ownTimeline(v, periods, now)
+	// A TalosCluster's status can lag behind etcd, which the snapshot has asked.
+	hasTaken := v.LastTaken != nil && (v.LastTaken.EtcdUID == "" || v.matches(v.LastTaken))
+	if hasTaken {
+		own, isInDoubt = changes.TimelineOf(v.LastTaken), false
+	}
+	c.AwaitsSnapshot = v.LastTaken == nil && (isInDoubt || c.lacksSnapshotAfter(v.LastRestore, own))
+	isKnown := own != changes.Timeline{}
+	if isKnown && (hasTaken || v.IsConfirmed) {
 		periods.Extend(own, now.Add(maxAhead))
-		for other := range periods {
-			c.concurrent[other] = periods.Overlap(own, other)
-		}
+	}
+	for other := range periods {
+		c.concurrent[other] = other != own && (c.concurrent[other] || isKnown && !isInDoubt && periods.Overlap(own, other))
 	}
 	c.spared = overlapping(periods)
+	needsWitness := false
 	for _, other := range c.recentlyEnded(now) {
 		pair := changes.Periods{own: periods[own], other: periods[other]}
 		pair.Extend(other, now.Add(maxAhead))
-		c.spared[other] = c.spared[other] || own == changes.Timeline{} || pair.Overlap(own, other)
+		if !isKnown || pair.Overlap(own, other) {
+			c.spared[other], needsWitness = true, true
+		}
 	}
 	delete(c.spared, own)
+	c.separateConcurrent()
+	for _, e := range c.Taken {
+		if (needsWitness || len(c.Concurrent) > 0) && changes.TimelineOf(&e.Meta) == own {
+			c.witness = e.Name
+		}
+	}
+	return c
+}
 
+func (c *Catalog) separateConcurrent() {
 	all := c.Taken
 	c.Taken = make([]Entry, 0, len(all))
 	for _, e := range all {
@@ -94,13 +138,7 @@ func (c Catalog) From(v Viewpoint, now time.Time) Catalog {
 			c.Taken = append(c.Taken, e)
 		}
 	}
-	for _, e := range c.Taken {
-		if len(c.Concurrent) > 0 && changes.TimelineOf(&e.Meta) == own {
-			c.witness = e.Name
-		}
-	}
 	c.Records = slices.DeleteFunc(slices.Clone(c.Records), func(r changes.Parts) bool { return c.concurrent[changes.TimelineOf(&r.Base)] })
-	return c
 }
 
 // overlapping returns the timelines that have run beside another. Nothing shows which of them a later cluster comes from.
@@ -128,7 +166,7 @@ func (c Catalog) recentlyEnded(now time.Time) (ended []changes.Timeline) {
 			break
 		}
 		t := changes.TimelineOf(&e.Meta)
-		if !seen[t] && e.UndoOf == "" {
+		if !seen[t] && e.UndoOf == "" && !c.isOfEarlierEtcd(e) {
 			ended = append(ended, t)
 		}
 		seen[t], followedAt = true, e.Time

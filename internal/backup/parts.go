@@ -109,7 +109,7 @@ func (c Catalog) WithoutSafetyRanges(ranges []changes.Range, all []changes.Segme
 }
 
 // wasRecordedBefore reports whether a first part's segments also lead on from an older snapshot. A continuous backup
-// HasName then listed them, even if it has been turned off since.
+// has then listed them, even if it has been turned off since.
 func (c Catalog) wasRecordedBefore(part SpentPart, segments []changes.Segment) bool {
 	if len(segments) == 0 {
 		return false

@@ -31,6 +31,8 @@ type Seen struct {
 	// complete and incomplete are sorted. They had all snapshots between from and until.
 	complete, incomplete []int64
 	from, until          int64
+	// isFromStatus is set if incomplete is unknown.
+	isFromStatus bool
 	// appeared has the time at which each recent arrival was first listed.
 	appeared map[int64]time.Time
 }
@@ -45,7 +47,7 @@ func secondOf(name string) int64 {
 
 // SeenIn returns the last listing of an earlier process.
 func SeenIn(status *v1alpha1.TalosEtcdBackupStatus, now time.Time) *Seen {
-	seen := &Seen{appeared: map[int64]time.Time{}}
+	seen := &Seen{isFromStatus: true, appeared: map[int64]time.Time{}}
 	listsAll := len(status.Snapshots) < MaxListed && len(status.OtherSnapshots) < MaxListed
 	for _, s := range status.AllSnapshots() {
 		second := secondOf(s.Name)
@@ -100,7 +102,7 @@ func (c *Catalog) NotePutBack(before *Seen, taken string, now time.Time) *Seen {
 	for i, object := range c.Incomplete {
 		second := secondOf(object.Name)
 		seen.incomplete = append(seen.incomplete, second)
-		isNew := before.lacks(before.complete, second) && before.lacks(before.incomplete, second)
+		isNew := !before.isFromStatus && before.lacks(before.complete, second) && before.lacks(before.incomplete, second)
 		c.Incomplete[i].Modified = Later(object.Modified, arrival(second, isNew))
 	}
 	slices.Sort(seen.complete)

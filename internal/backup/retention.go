@@ -38,7 +38,7 @@ type PrunePlan struct {
 
 // PlanPrune decides what to delete. The caller deletes the snapshots only after the expired segments.
 func (c Catalog) PlanPrune(policy Policy, holds Holds, now time.Time) PrunePlan {
-	if c.RecordsErr != nil || policy.Lifecycle().IsSet() {
+	if c.RecordsErr != nil || c.AwaitsSnapshot || policy.Lifecycle().IsSet() {
 		return PrunePlan{}
 	}
 	snapshots := append(c.surplus(int(policy.Retention), policy.Keep, now), c.expired(now)...)
@@ -73,11 +73,13 @@ func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) chan
 		}
 	}
 	r := x.Retain(cutoff)
-	if c.OmittedBefore != "" { // An omitted snapshot may be the base of any segment.
+	if c.AwaitsSnapshot || c.OmittedBefore != "" { // An omitted snapshot may be the base of any segment.
 		r = changes.Retention{Needed: r.Needed}
 	}
 	r.IsSpared = func(s changes.Segment, written time.Time) bool {
-		return c.concurrent[s.Timeline()] || c.spared[s.Timeline()] || keptAfterUpload(s.Until, written, now).After(now)
+		// The empty segment that closes a chain can be written hours late.
+		isPutBack := (s.Last > s.After || s.BeginsChain()) && keptAfterUpload(s.Until, written, now).After(now)
+		return isPutBack || c.concurrent[s.Timeline()] || c.spared[s.Timeline()]
 	}
 	return r
 }
@@ -91,8 +93,8 @@ func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time)
 	kept := 0
 	for i, e := range c.Taken {
 		switch {
-		case c.leadsBack(i, now), e.isAhead(now):
-		case e.isAdditional() && i != verified && i != fresh: // Its recording pins it for as long as it is needed.
+		case c.canUndoRestore(i, now), e.isAhead(now):
+		case e.isAdditional() && i != verified && i != fresh: // PlanPrune keeps it for as long as it is needed.
 			out = append(out, e)
 		case e.isAdditional():
 		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.
@@ -147,9 +149,9 @@ func (c Catalog) expired(now time.Time) (out []Entry) {
 	return out
 }
 
-// leadsBack reports whether a snapshot can undo a restore of the last week. That is a safety snapshot, or the last
+// canUndoRestore reports whether a snapshot can undo a restore of the last week. That is a safety snapshot, or the last
 // one before the revision fell, which happens if somebody restores etcd without Quorate.
-func (c Catalog) leadsBack(i int, now time.Time) bool {
+func (c Catalog) canUndoRestore(i int, now time.Time) bool {
 	e := c.Taken[i]
 	if e.UndoOf != "" {
 		return now.Sub(e.Time) < undoAge
@@ -176,7 +178,7 @@ func (c Catalog) Cutoff(policy Policy, now time.Time) time.Time {
 		case e.isAhead(now):
 		case e.isAdditional():
 			bases = append(bases, e.Time)
-		case !c.leadsBack(i, now) && !e.DataDisputed:
+		case !c.canUndoRestore(i, now) && !e.DataDisputed:
 			counted = append(counted, e.Time)
 		}
 	}

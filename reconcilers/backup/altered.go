@@ -80,7 +80,7 @@ func vanishedText(names []string, left *backup.Entry) string {
 // some names the first few and counts the others.
 func some(names []string) string { return "snapshots " + conditions.List(names, maxNamed) }
 
-// warnOfAltered warns of what the conditions say anew.
+// warnOfAltered records an event for each of these conditions whose message is new.
 func (c *summary) warnOfAltered(was []metav1.Condition) {
 	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished} {
 		before, is := meta.FindStatusCondition(was, kind), c.Condition(kind)

@@ -23,7 +23,6 @@ func TestRestoredCopyOfATalosClusterSharesThePrefix(t *testing.T) {
 	drill.lists(one, noon)
 
 	const own, copied = "etcd-20300102T130500Z.snapshot.age", "etcd-20300102T140000Z.snapshot.age"
-	original.restart()
 	original.to(13, 5)
 	original.reconcile()
 	original.lists(own, noon) // The oldest snapshot shows that the two clusters overlap.
@@ -55,5 +54,85 @@ func TestExternalHistoryContinuesBesideACopyAfterARestart(t *testing.T) {
 	s.r.backups.end(externalKind, nightly)
 	if status := s.expectListed(own); len(status.EarlierEtcds) > 0 || len(status.OtherSnapshots) != 1 {
 		t.Errorf("the status is %+v", status)
+	}
+}
+
+func (w *world) restoreTalos() {
+	cluster := w.cluster()
+	cluster.Status.RestoreEpoch = w.clock.Now().Add(time.Second).UnixMilli()
+	must(w.t, w.api.Update(w.t.Context(), cluster))
+	w.revision += snapshot.RevisionBump
+}
+
+func (w *world) wantConcurrent(want ...string) {
+	w.t.Helper()
+	others := w.backup().Status.OtherSnapshots
+	if !slices.EqualFunc(others, want, func(s v1alpha1.Snapshot, name string) bool { return s.Concurrent && s.Name == name }) {
+		w.t.Errorf("the other snapshots are %+v, want the concurrent ones %v", others, want)
+	}
+}
+
+func TestOriginalKnowsItselfWithoutAStatusAndAfterARestore(t *testing.T) {
+	original, drill := newWorld(t), newWorld(t)
+	drill.disk, drill.revision = original.disk, 5*snapshot.RevisionBump
+	original.after(30 * time.Minute)
+	drill.after(90 * time.Minute)
+	original.after(65 * time.Minute)
+	drill.after(time.Hour)
+	const two = "etcd-20300102T140000Z.snapshot.age"
+	original.loseStatus()
+	original.after(time.Hour)
+	original.wantConcurrent(two, one)
+	original.restoreTalos()
+	original.after(time.Hour)
+	original.wantConcurrent(two, one)
+}
+
+func TestOwnLaterDataIsNotConcurrent(t *testing.T) {
+	for name, setBack := range map[string]func(*world, v1alpha1.TalosEtcdBackupStatus){
+		"the status is reverted, and no member responds": func(w *world, old v1alpha1.TalosEtcdBackupStatus) {
+			b := w.backup()
+			b.Status, w.broken["inspect"] = old, snapshot.ErrWorker
+			must(w.t, w.api.Status().Update(w.t.Context(), b))
+			w.restart()
+		},
+		"the cluster starts empty": func(w *world, _ v1alpha1.TalosEtcdBackupStatus) { w.revision = 2 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.after(30 * time.Minute)
+			old := w.backup().Status
+			w.revision += snapshot.RevisionBump
+			w.after(time.Hour)
+			setBack(w, old)
+			w.after(time.Hour)
+			w.wantConcurrent()
+		})
+	}
+}
+
+func TestDataBeforeARestoreWithoutASafetySnapshotStaysForAWeek(t *testing.T) {
+	w := newWorld(t)
+	w.after(30 * time.Minute)
+	w.after(time.Hour)
+	w.broken["inspect"] = snapshot.ErrWorker
+	for range 8 {
+		w.after(time.Hour)
+	}
+	b := w.backup()
+	b.Spec.Retention = 1
+	must(t, w.api.Update(t.Context(), b))
+	w.restoreTalos()
+	w.after(time.Minute)
+	w.after(time.Second)
+	w.lists(one, noon)
+	clear(w.broken)
+	w.after(time.Minute) // The earlier failures do not delay the snapshot.
+	w.lists(snapshot.SnapshotName(w.clock.Now()), one, noon)
+	for days := 1; days <= 7; days++ {
+		w.after(day)
+		if isKept := slices.Contains(w.listed(), one); isKept != (days < 7) {
+			t.Errorf("after %d days, %v are left", days, w.listed())
+		}
 	}
 }

@@ -200,7 +200,7 @@ func (r *Reconciler) backupsOf(ctx context.Context, etcd client.Object) (out []r
 	return out
 }
 
-// recordedAs is an Etcd's watched.identity. A member that was found corrupt may be the one that is being watched.
+// recordedAs is an Etcd's Cluster.Identity. A member that was found corrupt may be the one that is being watched.
 func recordedAs(e *v1alpha1.Etcd) string {
 	return fmt.Sprint(e.UID, maxResponseOf(e), e.Status.Repair.CorruptMembers)
 }
@@ -215,18 +215,18 @@ func (c *etcdSubject) Cluster() (engine.Cluster, bool) {
 		return engine.Cluster{}, false
 	}
 	e, r, name, uid := c.etcd, c.reconciler, client.ObjectKeyFromObject(c.etcd), c.etcd.UID
-	w := engine.Cluster{
+	described := engine.Cluster{
 		Source:   changes.Source{EtcdUID: string(e.UID), EtcdClusterID: string(e.Status.ClusterID)},
 		Identity: recordedAs(e), MaxResponse: maxResponseOf(e), Quota: engine.DefaultQuota, IsDisputed: e.Status.Repair.DataDisputed,
 		Mismatch: e.Status.Repair.LastMismatch.Time, IsOverwritten: !e.Status.Repair.OverwrittenDispute.IsZero(),
 	}
 	if lineage := e.Status.Lineage; lineage != nil {
-		w.LastRestore.Revision = lineage.Revision
+		described.LastRestore.Revision = lineage.Revision
 	}
 	if quota := e.Status.Space.Quota; quota != nil {
-		w.Quota = quota.Value()
+		described.Quota = quota.Value()
 	}
-	w.Members = func(ctx context.Context) (all []recorder.Source, _ error) {
+	described.Members = func(ctx context.Context) (all []recorder.Source, _ error) {
 		e := &v1alpha1.Etcd{}
 		if err := r.Client.Get(ctx, name, e); err != nil {
 			return nil, fmt.Errorf("get Etcd %s: %w", name, err)
@@ -240,7 +240,7 @@ func (c *etcdSubject) Cluster() (engine.Cluster, bool) {
 		}
 		return all, err
 	}
-	return w, true
+	return described, true
 }
 
 // IsTargeted implements engine.Source.

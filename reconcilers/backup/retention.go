@@ -17,7 +17,7 @@ func (c *summary) reportRetention() {
 	failure := c.out.DeletionFailure
 	if rule.IsSet() {
 		seen := cmp.Or(c.out.Catalog, &backup.Catalog{})
-		conflict := rule.Conflict(spec, c.backup.GetCreationTimestamp().Time, len(seen.Taken)+len(seen.NotTaken))
+		conflict := rule.Conflict(spec, c.backup.GetCreationTimestamp().Time, len(seen.Taken)+len(seen.NotTaken)+len(seen.Concurrent))
 		failure = engine.Problem{Reason: v1alpha1.ReasonLifecycleRule, Text: cmp.Or(conflict, rule.Overdue(seen.Taken, c.clock.Now()))}
 		if seen.RecordsErr != nil { // Without a rule, the pruning fails with it.
 			failure = engine.Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Safety snapshots cannot be merged: " + conditions.Sentence(seen.RecordsErr)}

@@ -50,7 +50,7 @@ func (c *summary) setReady() {
 	case c.out.Problem != nil && (c.out.Problem.IsOverdue || c.out.Problem.Reason != v1alpha1.ReasonRestoreInProgress && c.out.Problem.Reason != v1alpha1.ReasonHibernated):
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.out.Problem.Reason, c.out.Problem.Text)
 	case !c.out.RetryAt.IsZero() && ready != nil && ready.Status == is:
-		// It is said why, and the next attempt is to come.
+		// The condition keeps the cause until the next attempt.
 	case c.out.Catalog == nil || len(c.out.Catalog.Listed()) == 0:
 		text := "The store has no snapshots yet."
 		if c.out.Catalog != nil && len(c.out.Catalog.NotTaken) > 0 {

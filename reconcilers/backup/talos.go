@@ -137,8 +137,8 @@ func splitByVoters(machines []v1alpha1.TalosMachine) (usable, doubtful []v1alpha
 	return usable, doubtful
 }
 
-// Pinned returns the snapshots that operations of the cluster name which are not at their
-// end, and those that a spec.keep may have retained before a restore reverted it.
+// Pinned returns the snapshots that unfinished operations name, and those that spec.keep may have retained before a
+// restore reverted it.
 func (c *talosSubject) Pinned(ctx context.Context, catalog *backup.Catalog) (map[string]bool, error) {
 	all := &v1alpha1.TalosOperationList{}
 	if err := c.reconciler.Live.List(ctx, all, client.InNamespace(c.object.Namespace)); err != nil {

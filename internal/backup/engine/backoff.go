@@ -23,19 +23,19 @@ type Backoff struct {
 }
 
 // After returns the backoff after another attempt.
-func (p Backoff) After(now time.Time, succeeded bool) Backoff {
+func (b Backoff) After(now time.Time, succeeded bool) Backoff {
 	if succeeded {
 		return Backoff{}
 	}
-	return Backoff{p.Failures + 1, now}
+	return Backoff{b.Failures + 1, now}
 }
 
 // Until returns when the next attempt may be made.
-func (p Backoff) Until() time.Time {
-	if p.Failures == 0 {
+func (b Backoff) Until() time.Time {
+	if b.Failures == 0 {
 		return time.Time{}
 	}
-	return p.last.Add(min(firstPause<<min(p.Failures-1, 6), lastPause))
+	return b.last.Add(min(firstPause<<min(b.Failures-1, 6), lastPause))
 }
 
 // requestBurst is how many requests in a row skip the pause after a failure. After those, one does every firstPause.
@@ -69,8 +69,8 @@ type failedDeletions struct {
 }
 
 // waitsFor reports whether the pause after a failure is still running, and asks for a cycle at its end.
-func (o *Outcome) waitsFor(p Backoff) bool {
-	wait := p.Until().Sub(o.env.Clock.Now())
+func (o *Outcome) waitsFor(b Backoff) bool {
+	wait := b.Until().Sub(o.env.Clock.Now())
 	if wait > 0 {
 		o.AgainWithin(wait)
 	}
@@ -82,14 +82,14 @@ func (o *Outcome) afterDeletion(was failedDeletions, err error) failedDeletions 
 	if err == nil {
 		return failedDeletions{}
 	}
-	t, ok := o.diagnoseStore("delete old snapshots from", err)
+	problem, ok := o.diagnoseStore("delete old snapshots from", err)
 	switch {
 	case !ok:
-		t = Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Snapshots are taken, but old ones cannot be deleted: " + conditions.Sentence(err) + " " + Retrying}
+		problem = Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Snapshots are taken, but old ones cannot be deleted: " + conditions.Sentence(err) + " " + Retrying}
 	case errors.Is(err, store.ErrDenied), errors.Is(err, store.ErrRefused):
-		t.Text += " If the bucket is meant to refuse deletions, give it a lifecycle rule, and set spec.lifecycleExpirationDays to the rule's age."
+		problem.Text += " If the bucket is meant to refuse deletions, give it a lifecycle rule, and set spec.lifecycleExpirationDays to the rule's age."
 	}
 	failures := was.backoff.After(o.env.Clock.Now(), false)
 	o.AgainWithin(failures.Until().Sub(o.env.Clock.Now()))
-	return failedDeletions{failures, t}
+	return failedDeletions{failures, problem}
 }

@@ -19,7 +19,7 @@ const (
 	urgentBaseRate  = 16 << 20
 )
 
-// baseNeed is why a recording needs a new snapshot.
+// baseNeed is why an additional snapshot is needed.
 type baseNeed int
 
 const (
@@ -58,7 +58,7 @@ func (n baseNeed) String() string {
 		replayTooLarge:        "the changes are large for the quota",
 		replayTooLong:         "many segments follow the last snapshot",
 		historyUnsaved:        "the cluster is new, or was replaced",
-		restoreUnsaved:        "the cluster was restored",
+		restoreUnsaved:        "the cluster was restored, or may have a copy",
 	}[n]
 }
 

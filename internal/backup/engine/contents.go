@@ -41,13 +41,13 @@ func (c *contents) refresh(ctx context.Context) error {
 	if err != nil {
 		return c.out.fail(err)
 	}
-	cluster, _ := c.source.Cluster()
-	now, viewpoint := c.env.Clock.Now(), backup.Viewpoint{Source: cluster.Source, LastRestore: cluster.LastRestore}
-	if cluster.LastRestore == c.memory.restoreAtLastTaken {
-		viewpoint.LastTaken = c.memory.lastTaken
+	cluster, exists := c.source.Cluster()
+	now := c.env.Clock.Now()
+	viewpoint := backup.Viewpoint{
+		Source: cluster.Source, IsConfirmed: cluster.IsConfirmed, LastRestore: cluster.LastRestore, Listed: c.status.AllSnapshots(),
 	}
-	if len(c.status.Snapshots) > 0 {
-		viewpoint.LastListed = c.status.Snapshots[0].Name
+	if exists && cluster.history() == c.memory.history {
+		viewpoint.LastTaken = c.memory.lastTaken
 	}
 	if c.memory.seen == nil {
 		c.memory.seen = backup.SeenIn(c.status, now)
@@ -55,7 +55,7 @@ func (c *contents) refresh(ctx context.Context) error {
 	if !c.settings.Lifecycle().IsSet() { // The bucket's rule would not respect keptUntil.
 		c.memory.seen = catalog.NotePutBack(c.memory.seen, c.out.Taken, now)
 	}
-	catalog = catalog.From(viewpoint, now)
+	catalog = catalog.SeenBy(viewpoint, now)
 	c.catalog = &catalog
 	return nil
 }

@@ -37,8 +37,8 @@ type continuous struct {
 	// unclosed is the last error of closeChain.
 	unclosed error
 
-	// The fields below are from this cycle's last listing. They are zero if unlisted is set.
-	unlisted  error
+	// The fields below are from this cycle's last listing. They are zero if listErr is set.
+	listErr   error
 	cutoff    time.Time
 	retention changes.Retention
 	check     *changes.Check
@@ -143,7 +143,7 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 	}
 	x := c.list(ctx, recorder.State{}, false)
 	if x == nil {
-		return Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Cannot list the recorded changes: " + conditions.Sentence(c.unlisted) + " " + Retrying}
+		return Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Cannot list the recorded changes: " + conditions.Sentence(c.listErr) + " " + Retrying}
 	}
 	if c.unclosed != nil {
 		return Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Cannot store the end of the previous recording: " + conditions.Sentence(c.unclosed) + " " + Retrying}
@@ -218,7 +218,7 @@ func (c *continuous) list(ctx context.Context, seen recorder.State, complete boo
 		a.Recorded = changes.RecordedOf(c.status.Continuous)
 	}
 	l, err := a.ListSegments(ctx)
-	c.unlisted, c.retention, c.check = err, changes.Retention{}, nil
+	c.listErr, c.retention, c.check = err, changes.Retention{}, nil
 	if err != nil {
 		c.out.AgainWithin(ProblemRetry)
 		c.env.Log.Error(err, "could not list the recorded changes")

@@ -93,7 +93,7 @@ func (c *cycle) checkAvailable(ctx context.Context) error {
 }
 
 func (c *cycle) report(ctx context.Context) error {
-	return c.contents.report(ctx, c.continuous.unlisted == nil)
+	return c.contents.report(ctx, c.continuous.listErr == nil)
 }
 
 type step struct {

@@ -67,8 +67,8 @@ func (o *Outcome) diagnose(err error) (Problem, bool) {
 	if p, ok := errors.AsType[Problem](err); ok {
 		return p, true
 	}
-	if t, ok := o.diagnoseStore("", err); ok {
-		return t, true
+	if problem, ok := o.diagnoseStore("", err); ok {
+		return problem, true
 	}
 	for _, known := range snapshotFailures {
 		if errors.Is(err, known.is) {

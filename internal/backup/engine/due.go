@@ -32,7 +32,7 @@ type demands struct {
 	hasUnsavedVersion bool
 	// followsDispute is set if the members agree again, and the newest snapshot may have the data that was rejected.
 	followsDispute bool
-	// base is why the recording needs a snapshot, which it may have from baseAt on.
+	// base is why an additional snapshot is needed, which may be taken from baseAt on.
 	base   baseNeed
 	baseAt time.Time
 	// failures are those of the last attempts.

@@ -15,7 +15,7 @@ import (
 )
 
 // Engine has what one backup keeps between its cycles. The zero value is ready, and a new engine continues safely
-// where another one has died. All methods may be called during a Run.
+// where another one has died. The other methods may be called during a Run.
 type Engine struct {
 	// memory belongs to the running cycle.
 	memory memory
@@ -36,11 +36,9 @@ type memory struct {
 	seen *backup.Seen
 	// isStoreUnread is set if the store could not be read since the settings changed.
 	isStoreUnread bool
-	// lastTaken is the last snapshot of this engine, or nil, and restoreAtLastTaken was Cluster.LastRestore at that time.
-	lastTaken          *snapshot.Meta
-	restoreAtLastTaken backup.Restore
-	// history is the ID of the external cluster's history that the last cycle has seen.
-	history string
+	// history is that of the last cycle's cluster, and lastTaken the last snapshot that this engine has taken of it, or nil.
+	history   string
+	lastTaken *snapshot.Meta
 }
 
 // Close uploads the changes that were received, and ends the recording for good.
@@ -91,6 +89,7 @@ func (e *Engine) ensureRecording(snapshotCommand string) *recording {
 	return e.recording
 }
 
+// endRecording, unlike Close, lets a later cycle begin another recording.
 func (e *Engine) endRecording() {
 	if r := e.currentRecording(); r != nil {
 		r.stop(true)

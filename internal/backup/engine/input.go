@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -113,6 +114,8 @@ var ErrRestoring = errors.New("a restore is in progress")
 // Cluster describes a Source. Its functions outlive the cycle, and must refer to nothing of it.
 type Cluster struct {
 	Source changes.Source
+	// IsConfirmed is set if a member has shown in this cycle that Source runs.
+	IsConfirmed bool
 	// Identity changes when the recorder must start again.
 	Identity   string
 	IsExternal bool
@@ -131,6 +134,9 @@ type Cluster struct {
 	MayWrite    func(context.Context, store.Store) error
 	OnReplaced  func()
 }
+
+// history changes when the cluster is restored or replaced.
+func (c Cluster) history() string { return fmt.Sprint(c.Source.EtcdUID, c.LastRestore) }
 
 func forbidsDeletions(s Source) bool {
 	cluster, _ := s.Cluster()

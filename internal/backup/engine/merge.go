@@ -151,8 +151,8 @@ func (c *merger) deleteParts(ctx context.Context, merged, unmerged []changes.Par
 	if err != nil {
 		return false, err
 	}
-	if err := c.out.fail(c.source.CheckAvailable(ctx)); err != nil || forbidsDeletions(c.source) || c.continuous.unlisted != nil {
-		return false, cmp.Or(err, c.continuous.unlisted)
+	if err := c.out.fail(c.source.CheckAvailable(ctx)); err != nil || forbidsDeletions(c.source) || c.continuous.listErr != nil {
+		return false, cmp.Or(err, c.continuous.listErr)
 	}
 	repository := c.contents.deleter("it is a part of a safety snapshot that is no longer needed")
 	for _, part := range c.contents.catalog.SpentParts(unmerged) {

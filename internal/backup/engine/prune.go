@@ -181,8 +181,8 @@ func (c *pruner) expireChanges(ctx context.Context, pinned map[string]bool) (boo
 	if targeted, err := c.source.IsTargeted(ctx); err != nil || targeted {
 		return false, err
 	}
-	if cluster, _ := c.source.Cluster(); c.continuous.unlisted != nil || cluster.IsDisputed {
-		return false, c.continuous.unlisted
+	if cluster, _ := c.source.Cluster(); c.continuous.listErr != nil || cluster.IsDisputed {
+		return false, c.continuous.listErr
 	}
 	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
 	defer cancel()

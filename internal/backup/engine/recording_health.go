@@ -132,11 +132,11 @@ func (r *recordingState) noteMismatch(at time.Time) {
 
 // verdict returns the reason and the message of the condition Recording.
 func (r recordingState) verdict(now time.Time) Problem {
-	t := r.diagnose(now)
+	problem := r.diagnose(now)
 	if r.note != "" {
-		t.Text += " " + r.note
+		problem.Text += " " + r.note
 	}
-	return t
+	return problem
 }
 
 func (r recordingState) diagnose(now time.Time) Problem {
@@ -221,15 +221,15 @@ func diagnoseWatch(err error) Problem {
 }
 
 func diagnoseUpload(err error) Problem {
-	t, remedy := Problem{Reason: v1alpha1.ReasonStoreUnreachable}, ""
+	problem, remedy := Problem{Reason: v1alpha1.ReasonStoreUnreachable}, ""
 	for _, f := range storeFailures {
 		if errors.Is(err, f.kind) {
-			t.Reason, remedy = f.reason, f.remedy
+			problem.Reason, remedy = f.reason, f.remedy
 			break
 		}
 	}
-	t.Text = "Changes wait in the manager's scratch space, because they cannot be uploaded: " + CauseOf(err) + " " + remedy + Retrying
-	return t
+	problem.Text = "Changes wait in the manager's scratch space, because they cannot be uploaded: " + CauseOf(err) + " " + remedy + Retrying
+	return problem
 }
 
 // IsIdle reports whether a reason of Recording means that there is nothing to record.

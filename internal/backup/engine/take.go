@@ -46,8 +46,9 @@ func (c *taker) decide(context.Context) error {
 	}
 	c.out.NextScheduled = scheduled
 	cluster, _ := c.source.Cluster()
-	if cluster.IsExternal && c.memory.history != cluster.Source.EtcdUID { // The predecessor's failures must not delay the first snapshot.
-		c.memory.history, c.memory.snapshots = cluster.Source.EtcdUID, Backoff{}
+	// The failures before a restore or a replacement must not delay the first snapshot after it.
+	if history := cluster.history(); c.memory.history != history {
+		c.memory.history, c.memory.snapshots, c.memory.lastTaken = history, Backoff{}, nil
 	}
 	d := demands{scheduled: scheduled, etcd: c.operator.Request(), firstPart: c.safety.firstPart, failures: c.memory.snapshots}
 	d.hasUnsavedVersion = c.operator.UnsavedVersion(c.contents.catalog) != nil
@@ -82,8 +83,7 @@ func (c *taker) additionalSnapshot(cluster Cluster, now time.Time) (baseNeed, ti
 	}
 	// A snapshot's time has to show that it follows a mismatch.
 	earliest := state.mismatch.Add(time.Second)
-	// The memory ends the demand even if the restore's clock was ahead.
-	if cluster.LastRestore != c.memory.restoreAtLastTaken && catalog.LacksSnapshotAfter(cluster.LastRestore, now) {
+	if catalog.AwaitsSnapshot {
 		// A snapshot from before the watch could not be the recording's base.
 		if need != noBaseNeeded || c.settings.Continuous == nil || !state.isStarting(now) {
 			return cmp.Or(need, restoreUnsaved), earliest
@@ -180,8 +180,8 @@ func (c *taker) progressWriter(ctx context.Context) (report func(progress.Report
 // saveResult saves the status at once, so that no later failure makes the snapshot due again.
 func (c *taker) saveResult(ctx context.Context, meta snapshot.Meta) error {
 	c.out.Taken = meta.Name
-	if cluster, _ := c.source.Cluster(); meta.Kind().MayBeDefault() {
-		c.memory.lastTaken, c.memory.restoreAtLastTaken = &meta, cluster.LastRestore
+	if meta.Kind().MayBeDefault() {
+		c.memory.lastTaken = &meta
 	}
 	c.contents.catalog.Add(backup.Entry{Meta: meta})
 	c.contents.updateStatus()
@@ -193,8 +193,8 @@ func (c *taker) saveResult(ctx context.Context, meta snapshot.Meta) error {
 
 // failSnapshot ends the cycle, so that nothing is pruned without a newer snapshot.
 func (c *taker) failSnapshot(err error) error {
-	if t, ok := c.out.diagnose(err); ok {
-		return c.out.stop(t)
+	if problem, ok := c.out.diagnose(err); ok {
+		return c.out.stop(problem)
 	}
 	if cluster, _ := c.source.Cluster(); cluster.IsExternal && login.IsDenied(err) {
 		return c.out.stop(AccessDenied)

@@ -104,14 +104,15 @@ func (c Source) Cluster() (engine.Cluster, bool) {
 	if h.id == "" {
 		return engine.Cluster{}, false
 	}
-	w := engine.Cluster{
+	described := engine.Cluster{
 		Source: changes.Source{EtcdUID: h.id, EtcdClusterID: string(etcd.FormatID(h.clusterID))}, Identity: h.id, IsExternal: true,
-		Quota: max(engine.DefaultQuota, c.cluster.quota), Mismatch: c.cluster.corruptAt.Truncate(time.Second),
+		IsConfirmed: c.cluster.failure == nil && len(c.cluster.usable) > 0,
+		Quota:       max(engine.DefaultQuota, c.cluster.quota), Mismatch: c.cluster.corruptAt.Truncate(time.Second),
 	}
-	w.OnReplaced = func() {
+	described.OnReplaced = func() {
 		t.update(func(s *tracked) { s.history.isContradicted = s.history.isContradicted || s.history.id == h.id })
 	}
-	w.Members = func(context.Context) (all []recorder.Source, _ error) {
+	described.Members = func(context.Context) (all []recorder.Source, _ error) {
 		cluster := t.get()
 		for _, url := range cluster.usable {
 			all = append(all, recorder.Source{Name: url, Connect: func(ctx context.Context) (recorder.Member, error) {
@@ -123,7 +124,7 @@ func (c Source) Cluster() (engine.Cluster, bool) {
 		}
 		return all, nil
 	}
-	return w, true
+	return described, true
 }
 
 // IsTargeted is false, because no operation restores an external cluster.
