@@ -159,7 +159,7 @@ func (m *managed) backUp(ctx context.Context) error {
 	})
 }
 
-// restore measures a restore of the snapshot, and then deletes the replaced data and the safety snapshot.
+// restore measures a restore of the snapshot, and then deletes the replaced data and the restore's snapshots.
 func (m *managed) restore(ctx context.Context, withUndo bool) (restoreTimes, error) {
 	name := fmt.Sprintf("restore of %s by Quorate, safety snapshot: %t", m.Name, withUndo)
 	times, err := m.measureRestore(ctx, name, func(ctx context.Context) error {
@@ -167,7 +167,7 @@ func (m *managed) restore(ctx context.Context, withUndo bool) (restoreTimes, err
 			BackupRef: v1alpha1.LocalRef{Name: m.Name}, Snapshot: v1alpha1.SnapshotName(m.snapshot), WithoutUndo: !withUndo,
 		})
 	})
-	if err == nil && withUndo {
+	if err == nil {
 		if err = discardSafetySnapshot(ctx, m.nodes.Client, &v1alpha1.EtcdBackup{ObjectMeta: m.meta()}, m.store, m.snapshot); err == nil {
 			err = m.createBackup(ctx)
 		}

@@ -49,6 +49,7 @@ func follow[T client.Object](ctx context.Context, c client.Client, o T, report f
 	})
 }
 
+// awaitListed also outlasts the snapshot that follows a restore, because a new backup lists nothing before it has that one.
 func awaitListed(ctx context.Context, c client.Client, backup v1alpha1.Backup, name string) error {
 	return cluster.UntilStable(ctx, "the backup to list "+name, func(ctx context.Context) error {
 		if err := c.Get(ctx, client.ObjectKeyFromObject(backup), backup); err != nil {

@@ -26,11 +26,11 @@ func TestEntriesOfAnOlderEtcd(t *testing.T) {
 	if all := v.get().Status.Snapshots; len(all) != 2 || all[0].Revision != keys+1 || !slices.Equal(p.statusIDs(), ids) {
 		t.Errorf("the snapshots are %+v, and the members were %v and are %v", all, ids, p.statusIDs())
 	}
+	second := v.get().Status.Snapshots[0].Name
 	p.quorate(restoreLine+" --without-undo", 0) // The second snapshot fits the older minor.
 	p.kept()
 
 	// In the newer minor it brings no downgrade along.
-	second := v.get().Status.Snapshots[0].Name
 	must(t, p.setVersion("3.7.3"))
 	p.arrives("3.7.3")
 	p.quorate(restoreLine+" --without-undo --snapshot "+second, 0)

@@ -15,6 +15,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/tools/events"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -129,11 +130,18 @@ func TestSafetySnapshotHasEveryAcknowledgedWrite(t *testing.T) {
 			return err
 		})
 		p.settled(1)
+		v.awaitMerges()
 		linkFiles(t, unmerged, v.path(""))
 		must(t, errors.Join(os.Remove(v.path(snapshot.MetaName(safety.Name))), os.Remove(v.path(safety.Name))))
 		p.quorate(undoLine+safety.Name, 0, "completed")
 		hasEveryKey()
-		v.awaitMerges()
+		p.until("the merge", func(*v1alpha1.Etcd) error { // The first part was put back, so it stays.
+			records, err := filepath.Glob(v.path("*.parts.json"))
+			if len(records) > 0 {
+				return fmt.Errorf("the bucket has %v", records)
+			}
+			return err
+		})
 	})
 	t.Run("while roles change", func(t *testing.T) {
 		t.Parallel()
@@ -151,7 +159,21 @@ func TestSafetySnapshotHasEveryAcknowledgedWrite(t *testing.T) {
 			t.Error("no event says why the writes were stopped for a whole snapshot")
 		}
 		v.awaitMerges()
-		p.quorate(undoLine+v.get().Status.Snapshots[0].Name, 0, "completed")
+		p.quorate(undoLine+v.lastSafetySnapshot(), 0, "completed")
 		hasEveryKey()
 	})
+}
+
+// lastSafetySnapshot waits for the additional snapshot that follows a restore, and names the safety snapshot before it.
+func (v *vault) lastSafetySnapshot() (name string) {
+	v.p.t.Helper()
+	v.p.until("the snapshot after the restore", func(*v1alpha1.Etcd) error {
+		all := v.get().Status.Snapshots
+		if len(all) < 2 || !all[0].Additional || all[1].UndoOf == "" {
+			return fmt.Errorf("the snapshots are %+v", all)
+		}
+		name = all[1].Name
+		return nil
+	})
+	return name
 }

@@ -226,8 +226,8 @@ func (f *factory) restore(t *testing.T) {
 	until(t, "the backup to go on", func(ctx context.Context) error {
 		backup := &v1alpha1.TalosEtcdBackup{}
 		err := f.Client.Get(ctx, key("daily"), backup)
-		if s := backup.Status; err == nil && (len(s.Snapshots) != 2 || s.Snapshots[0].InParts || s.ObservedBackupRequest == "") {
-			err = fmt.Errorf("want only the requested snapshot and the merged safety snapshot, got %+v", s)
+		if s := backup.Status; err == nil && (len(s.Snapshots) != 3 || s.Snapshots[1].InParts || s.ObservedBackupRequest == "") {
+			err = fmt.Errorf("want only the requested snapshot, the merged safety snapshot and the one after the restore, got %+v", s)
 		}
 		return err
 	})
@@ -275,7 +275,7 @@ func (f *factory) recoverTwoDisks(t *testing.T) {
 }
 
 func (f *factory) recoverThreeDeadMembers(t *testing.T) {
-	snapshot := f.snapshots(t)[0].Name
+	snapshot := slices.DeleteFunc(f.snapshots(t), func(s v1alpha1.Snapshot) bool { return s.Additional })[0].Name
 	f.restartAfter(t, (*realnode.TalosNode).DamageEtcd, f.Nodes[:3]...)
 	if said := f.quorate(t, f.offline(snapshot)+" --plan"); !strings.Contains(said, "Recover etcd on "+f.Nodes[0].Address) || strings.Contains(said, "powered on") {
 		t.Error("the plan does not recover etcd on n1, or takes a running node for one that is off")
