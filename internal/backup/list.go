@@ -16,8 +16,8 @@ import (
 
 // These bound the memory for the snapshots' metadata, in bytes.
 const (
-	// maxCatalog is for one repository. It holds about 12,000 snapshots.
-	maxCatalog = 24 << 20
+	// maxCatalog is for one repository. It holds about 12,000 snapshots with the largest metadata; see make bench-snapshots.
+	maxCatalog = 32 << 20
 	// maxCached is for all repositories in a Cache.
 	maxCached = 64 << 20
 )
