@@ -235,7 +235,7 @@ test-oldest test-newest: tools
 		./suites/etcd ./suites/talosmachine ./suites/talosrestore
 
 STORE_TARGETS := test-minio test-garage test-seaweedfs test-ceph
-STORE_TESTS   := Contract|ConditionOfAnUpload|SignedLinks|ObjectsAreLocked|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
+STORE_TESTS   := Contract|ConditionOfAnUpload|SignedLinks|ObjectsAreLocked|OldVersionsComeBack|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
 
 .PHONY: $(STORE_TARGETS)
 test-minio: ## Test the store's contract, backups and restores against MinIO, with Object Lock and encryption (needs micromamba)
@@ -281,6 +281,10 @@ test-race-backup: ## Run the tests of the backup's packages with the race detect
 .PHONY: bench-segments
 bench-segments: ## Compare a store of 50,000 segments with one of 200,000, and measure the memory of four such backups
 	QUORATE_BENCH_SEGMENTS=1 go test -count=1 -v -timeout 60m -run '^TestSegmentsBenchmark$$' ./internal/snapshot/changes
+
+.PHONY: bench-snapshots
+bench-snapshots: ## Compare a store of 2,500 snapshots with one of 10,000, and measure the memory of six such backups
+	QUORATE_BENCH_SNAPSHOTS=1 go test -count=1 -v -timeout 20m -run '^TestSnapshotsBenchmark$$' ./internal/backup/engine
 
 .PHONY: bench
 bench: export QUORATE_TEST_KUBERNETES ?= $(NEWEST)
