@@ -90,11 +90,13 @@ func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time)
 	byAge := keptByAge(slices.DeleteFunc(slices.Clone(c.Taken), func(e Entry) bool { return e.isAhead(now) }), keep)
 	verified := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Verified != nil && !e.isAhead(now) })
 	fresh := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Fresh() && !e.isAhead(now) })
+	// Without the snapshot after a restore, the default would be the rejected data again.
+	byDefault := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Kind().MayBeDefault() && !e.isAhead(now) })
 	kept := 0
 	for i, e := range c.Taken {
 		switch {
 		case c.canUndoRestore(i, now), e.isAhead(now):
-		case e.isAdditional() && i != verified && i != fresh: // PlanPrune keeps it for as long as it is needed.
+		case e.isAdditional() && i != verified && i != fresh && i != byDefault: // PlanPrune keeps it for as long as it is needed.
 			out = append(out, e)
 		case e.isAdditional():
 		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.

@@ -211,6 +211,8 @@ func TestSurplus(t *testing.T) {
 		}
 		return Entry{Meta: m}
 	}
+	additional := entry(2, true, "")
+	additional.ForRecording = true
 	fresh := func(e Entry) Entry {
 		e.Quorum = &snapshot.Quorum{Answered: true}
 		return e
@@ -234,6 +236,7 @@ func TestSurplus(t *testing.T) {
 		{"more", []Entry{entry(1, true, ""), entry(2, true, ""), entry(3, true, ""), entry(4, true, "")}, 2, []string{"3", "4"}},
 		{"the newest proved is old", []Entry{entry(1, false, ""), entry(2, false, ""), entry(3, true, ""), entry(4, true, "")}, 1, []string{"2", "4"}},
 		{"none is proved", []Entry{entry(1, false, ""), entry(2, false, "")}, 1, []string{"2"}},
+		{"the default is additional", []Entry{entry(1, true, "restore-2"), additional, entry(3, true, "")}, 1, nil},
 		{"a way back", []Entry{entry(1, true, ""), entry(2, true, "restore-1"), entry(3, true, "")}, 1, []string{"3"}},
 		{"the newest of now is old", []Entry{entry(1, true, ""), entry(2, true, ""), fresh(entry(3, true, "")), fresh(entry(4, true, ""))}, 1, []string{"2", "4"}},
 		{"the last before the revision fell", []Entry{at(60, entry(1, true, "")), at(50, entry(2, true, "")), at(90, entry(3, true, "")), at(80, entry(4, true, ""))}, 1, []string{"2", "4"}},
