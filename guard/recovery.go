@@ -181,7 +181,8 @@ func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperati
 	case len(p.Silent) > 0:
 		return fmt.Sprintf("Unreachable members may have newer writes: %s. %s", strings.Join(p.Silent, ", "), wayOut)
 	case best.State != v1alpha1.DiskLog:
-		return "No member has any data left. Restore the latest state of a backup instead, with --to-latest."
+		return "No member has any data left. Restore the latest state of a backup instead: " +
+			"replace --recover-quorum with --to-latest --without-undo."
 	}
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -19,6 +20,24 @@ type DeletePlan struct {
 	// Objects are in the order of their deletion. The named snapshot is last, so that an interrupted deletion can be repeated.
 	Objects  []string
 	Segments int
+	// Deleted is the period of the history, and Kept that of the current one. Both are zero for an import.
+	Deleted, Kept changes.Period
+
+	mayBeOriginal, isMissedPredecessor bool
+}
+
+// Risks says in complete sentences why the history may still be needed.
+func (p DeletePlan) Risks(now time.Time) (all []string) {
+	if p.mayBeOriginal {
+		all = append(all, "The history began before another that ran at the same time, so it may be the original, and the other a copy.")
+	}
+	if p.isMissedPredecessor {
+		all = append(all, "The current cluster has started without the data of this history.")
+	}
+	if now.Sub(p.Deleted.Until) < undoAge {
+		all = append(all, "The history was written in the last week, so its cluster may still run, or you may need it to undo a restore.")
+	}
+	return all
 }
 
 // PlanDelete plans the deletion of an import or, with wholeHistory, of the earlier or concurrent history of a snapshot.
@@ -38,15 +57,23 @@ func (r Repository) PlanDelete(ctx context.Context, name string, wholeHistory bo
 	if err != nil {
 		return DeletePlan{}, err
 	}
-	h, err := r.readHistories(ctx)
+	var h changes.Histories
+	timeline, isMissed := changes.TimelineOf(&named.Meta), false
+	err = r.UseIndex(ctx, func(x *changes.Index) error {
+		h = r.HistoriesIn(x)
+		isMissed = named.Kind().IsTaken() && h.IsMissedPredecessor(x, timeline)
+		return nil
+	})
 	if err != nil {
 		return DeletePlan{}, err
 	}
-	segments, err := r.SegmentsOf(ctx, changes.TimelineOf(&named.Meta))
+	segments, err := r.SegmentsOf(ctx, timeline)
 	if err != nil {
 		return DeletePlan{}, err
 	}
-	return c.planDelete(named, wholeHistory, h, segments)
+	plan, err := c.planDelete(named, wholeHistory, h, segments)
+	plan.isMissedPredecessor = isMissed
+	return plan, err
 }
 
 func (c Catalog) planDelete(named Entry, wholeHistory bool, h changes.Histories, segments []string) (DeletePlan, error) {
@@ -63,7 +90,9 @@ func (c Catalog) planDelete(named Entry, wholeHistory bool, h changes.Histories,
 	case c.RecordsErr != nil:
 		return DeletePlan{}, fmt.Errorf("check what the safety snapshots need: %w", c.RecordsErr)
 	}
-	plan := DeletePlan{Segments: len(segments)}
+	plan := DeletePlan{
+		Segments: len(segments), Deleted: h.PeriodOf(timeline), Kept: h.PeriodOf(h.Current()), mayBeOriginal: h.MayBeOriginal(timeline),
+	}
 	for _, record := range c.Records {
 		if changes.TimelineOf(&record.Base) != timeline && changes.TimelineOf(new(record.Meta())) != timeline {
 			continue

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -51,17 +53,7 @@ func (r Rebuild) Check(p changes.Point) error {
 	if r.From.AllowOutdated {
 		return nil
 	}
-	// A source that still runs is ahead of p in every store, so another store counts only if it is ahead of From's.
-	reached := p.Revision
-	for _, s := range r.Store.States {
-		if s.Base.EtcdUID == p.Base.EtcdUID {
-			reached = max(reached, s.Revision)
-		}
-	}
-	wantsLatest := r.From.Target != nil && r.From.Target.Latest
-	newer, found := r.newest(func(s changes.LastState) bool {
-		return r.isOfLaterEtcd(s, p) || wantsLatest && s.Base.EtcdUID == p.Base.EtcdUID && s.Revision > reached
-	})
+	newer, found := r.awaited(p)
 	switch {
 	case found:
 		what := "taken the newer snapshot"
@@ -74,39 +66,113 @@ func (r Rebuild) Check(p changes.Point) error {
 		return fmt.Errorf("the store refuses to give the metadata of the newer snapshot %s, which an Etcd with this name may have taken. "+
 			"Make that metadata readable, or set spec.etcd.restoreFrom.allowOutdated", r.Store.Unreadable)
 	}
-	return nil
+	return r.checkOrigin(p)
+}
+
+// awaited returns the newest state that the new Etcd waits for.
+func (r Rebuild) awaited(p changes.Point) (surveyedState, bool) {
+	if r.From.Snapshot != "" { // Such a manifest may reset the Etcd on purpose, from another store than its backup's.
+		r.Backups = nil
+		return r.newest(func(s changes.LastState) bool { return s.Base.Name > p.Base.Name && r.isOfLaterEtcd(s, p) })
+	}
+	// A source that still runs is ahead of p in every store, so another store counts only if it is ahead of From's.
+	reached := p.Revision
+	for _, s := range r.Store.States {
+		if s.Base.EtcdUID == p.Base.EtcdUID {
+			reached = max(reached, s.Revision)
+		}
+	}
+	return r.newest(func(s changes.LastState) bool {
+		isAhead := s.Base.EtcdUID == p.Base.EtcdUID && s.Revision > reached && !r.isRival(s, p)
+		return r.isOfLaterEtcd(s, p) || r.target().Latest && isAhead
+	})
+}
+
+// checkOrigin refuses the latest state of an Etcd that had started without data in a backup's store. Select checks From's store.
+func (r Rebuild) checkOrigin(p changes.Point) error {
+	missed, found := r.newest(func(s changes.LastState) bool {
+		isPredecessor := EtcdOf(s.Base) == EtcdOf(p.Base) && s.Base.EtcdUID != p.Base.EtcdUID && !r.isRival(s, p)
+		return isPredecessor && changes.IsLeftOut(stored.OriginOf(p.Base), s.Time, s.Revision)
+	})
+	if !found || missed.backup == "" || !r.target().Latest || r.target().BaseSnapshot != "" {
+		return nil
+	}
+	return fmt.Errorf("the newest state is of an Etcd that did not start with the data of its predecessor, of which %s. "+
+		"For the predecessor's data, use %s and allowOutdated in spec.etcd.restoreFrom, with the objectStore and the identityRef of that "+
+		"EtcdBackup. For the newest state, set spec.etcd.restoreFrom.target.baseSnapshot to %s", missed.extent(), missed.asTarget(), p.Base.Name)
+}
+
+// target is empty for a named snapshot.
+func (r Rebuild) target() *v1alpha1.RestoreTarget {
+	return cmp.Or(r.From.Target, &v1alpha1.RestoreTarget{})
+}
+
+func (r Rebuild) surveys() []Survey { return append([]Survey{r.Store}, r.Backups...) }
+
+// isRival reports whether a store shows that a state's cluster ran beside the point's. Select chooses between those.
+func (r Rebuild) isRival(s changes.LastState, p changes.Point) bool {
+	return slices.ContainsFunc(r.surveys(), func(survey Survey) bool {
+		return slices.ContainsFunc(survey.histories, func(h changes.Histories) bool {
+			return h.AreRivals(changes.TimelineOf(&p.Base), changes.TimelineOf(&s.Base))
+		})
+	})
+}
+
+// isSuperseded reports whether the point's Etcd has followed a state's Etcd in one store. It has the lower revisions if it started empty.
+func (r Rebuild) isSuperseded(s changes.LastState, p changes.Point) bool {
+	isEarlier := func(other changes.LastState) bool { return other.Base.EtcdUID == s.Base.EtcdUID }
+	isLater := func(other changes.LastState) bool {
+		return other.Base.EtcdUID == p.Base.EtcdUID && other.Time.After(s.Time)
+	}
+	return slices.ContainsFunc(r.surveys(), func(survey Survey) bool {
+		return slices.ContainsFunc(survey.States, isEarlier) && slices.ContainsFunc(survey.States, isLater)
+	})
 }
 
 // isOfLaterEtcd reports whether another Etcd than the point's has had the new Etcd's name since, and has left other data.
 func (r Rebuild) isOfLaterEtcd(s changes.LastState, p changes.Point) bool {
 	switch {
-	case EtcdOf(s.Base) != r.Etcd, s.Base.EtcdUID == p.Base.EtcdUID, s.Revision <= 1:
+	case EtcdOf(s.Base) != r.Etcd, s.Base.EtcdUID == p.Base.EtcdUID, s.Revision <= 1, r.isRival(s, p):
 		return false
 	case p.Base.EtcdUID != "" && p.Base.EtcdClusterID != "" && s.Base.EtcdClusterID == p.Base.EtcdClusterID: // It was adopted or moved.
 		return s.Revision > p.Revision
+	case r.target().Latest && EtcdOf(p.Base) != r.Etcd,
+		r.target().Latest && snapshot.IsRestoredSince(p.Revision, s.Revision) && !r.isSuperseded(s, p):
+		return true // The source of a lost copy may still run, and then has the later times.
 	}
 	// The source of a copy may have stayed idle, and then has newer snapshots of the same old data.
 	startedFromPoint := s.Base.Origin != nil && !p.Base.IsImported() &&
 		slices.ContainsFunc(s.Base.Origin.Rebuilds, func(earlier snapshot.Rebuild) bool { return earlier.Revision == p.Revision })
-	return startedFromPoint || s.Time.After(p.Base.Time)
+	return startedFromPoint || s.Time.After(p.Base.Time) && s.Time.After(p.Time)
+}
+
+func (r Rebuild) newestOfLaterEtcd(p changes.Point) (surveyedState, bool) {
+	return r.newest(func(s changes.LastState) bool { return r.isOfLaterEtcd(s, p) })
 }
 
 // Warnings says what a point that has passed Check leaves out, and which stores were not checked.
 func (r Rebuild) Warnings(p changes.Point) (all []string) {
 	newer, found := r.newest(func(s changes.LastState) bool {
 		isLater := s.Revision > p.Revision || s.Base.Name > p.Base.Name
-		return r.isOfLaterEtcd(s, p) || r.From.Target == nil && s.Base.EtcdUID == p.Base.EtcdUID && isLater
+		isSameEtcd := s.Base.EtcdUID == p.Base.EtcdUID
+		followsSnapshot := r.From.Target == nil && isLater && (isSameEtcd || r.isRival(s, p))
+		// A base keeps latest to its own timeline.
+		followsBase := r.target().Latest && r.target().BaseSnapshot != "" && isSameEtcd && snapshot.IsRestoredSince(p.Revision, s.Revision)
+		return followsSnapshot || followsBase
 	})
+	if lost, isOutdated := r.newestOfLaterEtcd(p); isOutdated { // The source may have later times, but its data is not lost.
+		newer, found = lost, true
+	}
 	if found && newer.backup == "" && newer.Base.Name > p.Base.Name {
 		all = append(all, fmt.Sprintf("The store has a newer snapshot than %s: %s.", p.Base.Name, newer.Base.Name))
 	}
 	if found && newer.Revision != p.Revision {
 		all = append(all, fmt.Sprintf("The restore leaves out all changes after revision %d, although %s. "+
-			"To get that state, restore the target latest from the base snapshot %s.", p.Revision, newer.extent(), newer.Base.Name))
+			"To get that state, %s.", p.Revision, newer.extent(), newer.restoreAdvice(r.Etcd)))
 	}
 	for _, s := range r.Backups {
-		if s.Err != nil {
-			all = append(all, fmt.Sprintf("Quorate could not check EtcdBackup %s for newer data: %s", s.Backup, conditions.Sentence(s.Err)))
+		if err := cmp.Or(s.Err, s.Skipped); err != nil {
+			all = append(all, fmt.Sprintf("Quorate could not check EtcdBackup %s for newer data: %s", s.Backup, conditions.Sentence(err)))
 		}
 	}
 	return all
@@ -120,17 +186,37 @@ func (r Rebuild) Origin(p changes.Point) *v1alpha1.DataOrigin {
 	var rebuilds []v1alpha1.Rebuild
 	added := v1alpha1.Rebuild{Time: metav1.NewTime(r.Time).Rfc3339Copy(), Revision: p.Revision}
 	if EtcdOf(p.Base) == r.Etcd {
-		target := cmp.Or(r.From.Target, &v1alpha1.RestoreTarget{})
+		target := r.target()
 		if inherited := RestoredOrigin(p.Base); inherited != nil && target.BaseSnapshot == "" { // A base chooses between two histories.
 			rebuilds = inherited.Rebuilds[max(0, len(inherited.Rebuilds)+1-stored.MaxRebuilds):]
 		}
-		last, found := r.newest(func(s changes.LastState) bool { return s.Base.EtcdUID == p.Base.EtcdUID })
-		if found && (!target.Latest || target.BaseSnapshot != "") {
-			p.Time, added.Revision = last.Time, last.Revision
-		}
-		added.DataTime = metav1.NewTime(p.Time).Rfc3339Copy()
+		at, revision := r.chosenExtent(p)
+		added.DataTime, added.Revision = metav1.NewTime(at).Rfc3339Copy(), revision
 	}
 	return &v1alpha1.DataOrigin{Rebuilds: append(rebuilds, added)}
+}
+
+// chosenExtent returns the time and the revision up to which the data is restored, or is left out on purpose.
+func (r Rebuild) chosenExtent(p changes.Point) (at time.Time, revision int64) {
+	at, revision = p.Time, p.Revision
+	if _, isOutdated := r.newestOfLaterEtcd(p); isOutdated {
+		return at, revision
+	}
+	isNamed := !r.target().Latest || r.target().BaseSnapshot != ""
+	for _, survey := range r.surveys() {
+		for _, s := range survey.States {
+			isOwn := s.Base.EtcdUID == p.Base.EtcdUID && (isNamed || s.Revision == p.Revision)
+			isPredecessor := s.Base.EtcdUID != p.Base.EtcdUID && snapshot.IsRestoredSince(p.Revision, s.Revision)
+			if !isOwn && !isPredecessor && !r.isRival(s, p) {
+				continue
+			}
+			revision = max(revision, s.Revision)
+			if s.Time.After(at) {
+				at = s.Time
+			}
+		}
+	}
+	return at, revision
 }
 
 // RestoredOrigin returns the status.origin of an Etcd after the restore of a snapshot. What a rebuild has left out is
@@ -162,7 +248,7 @@ type surveyedState struct {
 
 // newest returns the newest matching state of all stores. It prefers From's store.
 func (r Rebuild) newest(matches func(changes.LastState) bool) (newest surveyedState, found bool) {
-	for _, survey := range append([]Survey{r.Store}, r.Backups...) {
+	for _, survey := range r.surveys() {
 		for _, s := range survey.States {
 			isNewer := s.Time.After(newest.Time)
 			if s.Base.EtcdUID == newest.Base.EtcdUID {
@@ -194,4 +280,24 @@ func (s surveyedState) manifestChange() string {
 		change += ", with the objectStore and the identityRef of that EtcdBackup"
 	}
 	return change
+}
+
+// asTarget names the revision, because latest is refused before a gap.
+func (s surveyedState) asTarget() string {
+	return fmt.Sprintf("target: {baseSnapshot: %s, revision: %d}", s.Base.Name, s.Revision)
+}
+
+// restoreAdvice is for a running Etcd with this NAMESPACE/NAME, which can restore only snapshots with its own name.
+func (s surveyedState) restoreAdvice(etcd string) string {
+	if EtcdOf(s.Base) != etcd {
+		return "create an Etcd with " + s.asTarget() + " in spec.etcd.restoreFrom"
+	}
+	command, advice := []string{"quorate", "restore", "etcd", s.Base.Cluster, "-n", s.Base.Namespace}, "run %q"
+	if s.backup == "" {
+		advice += ", which needs an EtcdBackup for that store"
+	} else {
+		command = append(command, "--backup", s.backup)
+	}
+	command = append(command, "--snapshot", s.Base.Name, "--to-revision", strconv.FormatInt(s.Revision, 10), "--plan")
+	return fmt.Sprintf(advice, shell.Command(command...))
 }

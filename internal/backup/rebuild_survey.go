@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// Survey is what a new Etcd needs to know of one store. It keeps one snapshot's metadata for each Etcd.
+// Survey is what a new Etcd needs to know of one store. It keeps one snapshot's metadata for each timeline.
 type Survey struct {
 	// Backup names the store's EtcdBackup. It is empty for the store of spec.etcd.restoreFrom.
 	Backup string
@@ -31,12 +31,20 @@ type Survey struct {
 	Unreadable string
 	// Err is why the survey is incomplete.
 	Err error
+	// Skipped describes objects in a backup's store that could not be judged, although the store has answered.
+	Skipped error
+
+	histories []changes.Histories
 }
 
 // Survey reads each snapshot's metadata once. The repository's owner is the new Etcd, with its UID.
 // from is nil for the store of an EtcdBackup.
 func (r Repository) Survey(ctx context.Context, from *v1alpha1.RestoreFrom) Survey {
-	all, err := r.AllSnapshots(ctx)
+	read := r.AllSnapshots
+	if from == nil { // The snapshots of other clusters in the prefix are no reason for doubt.
+		read = r.OwnSnapshots
+	}
+	all, err := read(ctx)
 	s := Survey{Snapshots: len(all.Trusted), Source: changes.Owner{Namespace: r.Owner.Namespace, Cluster: r.Owner.Cluster}}
 	own := s.Source
 	if err == nil && from != nil {
@@ -50,16 +58,23 @@ func (r Repository) Survey(ctx context.Context, from *v1alpha1.RestoreFrom) Surv
 	}
 	if len(all.Unreadable) > 0 {
 		s.Unreadable = slices.Max(all.Unreadable)
+		s.Skipped = fmt.Errorf("the store refuses to give the metadata of snapshot %s", s.Unreadable)
+	} else if len(all.Rejected) > 0 {
+		s.Skipped = errors.New(all.Rejected[0].Message)
 	}
 	for _, owner := range slices.Compact([]changes.Owner{own, s.Source}) {
 		r.Owner.Namespace, r.Owner.Cluster = owner.Namespace, owner.Cluster
 		floor, floorErr := r.RevisionFloorWith(ctx, all)
 		listing, err := r.ListSegments(ctx)
-		if err := cmp.Or(floorErr, err); !errors.Is(err, store.ErrDenied) { // Credentials may be limited to the snapshots.
+		if err := cmp.Or(floorErr, err); errors.Is(err, store.ErrDenied) { // Credentials may be limited to the snapshots.
+			s.Skipped = fmt.Errorf("list the recorded changes: %w", err)
+		} else {
 			s.Err = cmp.Or(s.Err, err)
 		}
 		listing.Snapshots = slices.DeleteFunc(slices.Clone(all.Trusted), func(m snapshot.Meta) bool { return !owner.Owns(m) })
-		s.States = append(s.States, changes.NewIndex(r.Owner, listing, changes.Recorded{}).EarlierEtcds()...)
+		x := changes.NewIndex(r.Owner, listing, changes.Recorded{})
+		s.States = append(s.States, x.EarlierEtcds()...)
+		s.histories = append(s.histories, r.HistoriesIn(x))
 		s.Floor = max(s.Floor, floor)
 	}
 	return s

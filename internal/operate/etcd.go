@@ -123,6 +123,10 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		}
 		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.Size}
 		p.addSnapshot(b, s, r.WithoutUndo)
+		if r.Snapshot == "" && isRestoredSince(e, s.Revision) {
+			p.Lost = append(p.Lost, "The newest snapshot is from before the last restore or recovery, so it may have the data that was "+
+				"replaced then. To choose another, use --snapshot.")
+		}
 		p.Lost = append(p.Lost, plan.ConcurrentHistory(b, r.Snapshot)...)
 		p.addAuthentication(e, b, s)
 		p.warnOfMismatch(e, b)

@@ -251,3 +251,18 @@ func TestPlanBeyondTheListedSnapshots(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanWarnsOfADefaultFromBeforeTheLastRestore(t *testing.T) {
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+	e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas = new(int32(1)), "c1", 1
+	e.Status.Lineage = &v1alpha1.Lineage{Revision: snapshot.RevisionBump + 100}
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}
+	b.Spec.EtcdRef.Name, b.Status.Snapshots = "main", []v1alpha1.Snapshot{listedAt(10, 100)}
+	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build()
+	for named, want := range map[string]bool{"": true, b.Status.Snapshots[0].Name: false} {
+		got := fmt.Sprint(PlanEtcd(t.Context(), kube, e, EtcdRequest{Snapshot: named}))
+		if strings.Contains(got, "from before the last restore") != want {
+			t.Errorf("snapshot %q: got %s", named, got)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -13,7 +14,8 @@ import (
 )
 
 // CheckNoRestore fails if an unfinished operation or a new Etcd in the backup's namespace may need the backup's objects.
-func CheckNoRestore(ctx context.Context, kube client.Reader, b v1alpha1.Backup) error {
+// It also fails if a paused restore or any Etcd's restoreFrom names one of the objects to delete.
+func CheckNoRestore(ctx context.Context, kube client.Reader, b v1alpha1.Backup, deleted []string) error {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	const unfinished = "%s %s may need the backup's objects; wait until it has finished"
@@ -31,16 +33,29 @@ func CheckNoRestore(ctx context.Context, kube client.Reader, b v1alpha1.Backup) 
 		return fmt.Errorf("check for unfinished restores: %w", err)
 	}
 	for _, op := range operations.Items {
-		if op.Spec.EtcdRef.Name == spec.ClusterRef.Name && !op.Ended() {
+		switch choice := op.Spec.Restore; {
+		case op.Spec.EtcdRef.Name != spec.ClusterRef.Name:
+		case !op.Ended():
 			return fmt.Errorf(unfinished, "EtcdOperation", op.Name)
+		case op.Status.Phase == v1alpha1.PhasePaused && choice != nil && namesAny(choice.Snapshot, choice.Target, deleted):
+			return fmt.Errorf("the paused EtcdOperation %s names this data; delete that operation first, if you will not repeat it", op.Name)
 		}
 	}
 	for _, e := range etcds.Items {
-		from := cmp.Or(e.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom
-		isForming := e.Status.ClusterID == "" || e.Status.Recovery != nil
-		if from != nil && isForming && store.Location(from.ObjectStore) == store.Location(spec.ObjectStore) {
+		switch from := cmp.Or(e.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom; {
+		case from == nil, store.Location(from.ObjectStore) != store.Location(spec.ObjectStore):
+		case e.Status.ClusterID == "", e.Status.Recovery != nil:
 			return fmt.Errorf(unfinished, "the restore of Etcd", e.Name)
+		case namesAny(from.Snapshot, from.Target, deleted):
+			return fmt.Errorf("spec.etcd.restoreFrom of Etcd %s names this data, so a rebuild would fail; change that field first", e.Name)
 		}
 	}
 	return nil
+}
+
+func namesAny(named v1alpha1.SnapshotName, target *v1alpha1.RestoreTarget, objects []string) bool {
+	if target != nil {
+		named = target.BaseSnapshot
+	}
+	return slices.Contains(objects, string(named))
 }

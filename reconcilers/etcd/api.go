@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -75,6 +76,7 @@ type Reconciler struct {
 	agents http.RoundTripper
 
 	canaries rollout.Registry
+	surveys  source.Turns
 	// memories has a *memory for each Etcd, by its namespace and name.
 	memories sync.Map
 }

@@ -142,7 +142,9 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
 			Operations: r.newOperations(), KeepVolumes: f.keepVolumes, RetentionError: f.volumes.RetentionError,
 		},
-		Source: source.Source{State: s, Out: out, Memory: &m.recovery.Memory, Live: r.Live, OpenStore: r.Store, Version: r.Version},
+		Source: source.Source{
+			State: s, Out: out, Memory: &m.recovery.Memory, Surveys: &r.surveys, Live: r.Live, OpenStore: r.Store, Version: r.Version,
+		},
 		Memory: &m.recovery, Enabled: r.Recovery,
 	}
 	return f

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/testing/edits"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // moveBackup gives the EtcdBackup another store, with the same identity.
@@ -89,7 +90,7 @@ func TestRebuildWaitsForChangesInAMovedBackup(t *testing.T) {
 }
 
 func TestRebuildRemembersWhatItHasSeen(t *testing.T) {
-	l, first := fromSnapshot(t)
+	l, first := fromTarget(t, v1alpha1.RestoreTarget{Latest: true})
 	second := first.moveBackup()
 	for hours := range 300 {
 		second.add(hours, ofSecondEtcd)
@@ -101,14 +102,14 @@ func TestRebuildRemembersWhatItHasSeen(t *testing.T) {
 	}
 	second.deniesListing.Store(true)
 	l.reconcileRestore(restoreTakes)
-	l.wantStatus("ERR_RESTORE_FROM", "EtcdBackup hourly")
+	l.wantWaitFor("ERR_RESTORE_FROM", "EtcdBackup hourly")
 }
 
 func TestRebuildReadsASlowStoreAcrossReconciles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	l, first := fromSnapshot(t)
+	l, first := fromTarget(t, v1alpha1.RestoreTarget{Latest: true})
 	second, answers := first.moveBackup(), make(chan struct{})
 	newer := second.add(1, ofSecondEtcd)
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -207,4 +208,71 @@ func TestRestoreFromHasNoEffectOnAFormedEtcd(t *testing.T) {
 	l.reconcileRestore(restoreTakes)
 	l.wantReady()
 	check()
+}
+
+func TestRebuildFollowsAChangedBackupAtOnce(t *testing.T) {
+	l, first := fromTarget(t, v1alpha1.RestoreTarget{Latest: true})
+	first.moveBackup().add(1, ofSecondEtcd)
+	l.wantWaitFor("EtcdBackup hourly")
+	third := first.moveBackup()
+	l.pass()
+	if third.requests.Load() == 0 {
+		t.Error("the backup's new store was not read")
+	}
+}
+
+func TestRebuildBesideAnUncheckedBackup(t *testing.T) {
+	for _, c := range []metav1.Condition{
+		{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonStoreUnreachable},
+		{Type: v1alpha1.ConditionSnapshotsUnproved, Status: metav1.ConditionTrue},
+	} {
+		t.Run(c.Type, func(t *testing.T) {
+			l, _ := fromSnapshot(t)
+			status := &one[*v1alpha1.EtcdBackup](l.apiStore, "hourly").Status
+			status.Conditions = []metav1.Condition{c}
+			status.Snapshots = []v1alpha1.Snapshot{{Time: metav1.NewTime(destroyedAt.Add(-time.Hour))}}
+			l.reconcileRestore(restoreTakes)
+			l.wantOutdated(metav1.ConditionUnknown)
+		})
+	}
+}
+
+func TestRebuildStaysOutdatedWithoutItsBackup(t *testing.T) {
+	l, _, _ := outdatedLife(t)
+	delete(l.apiStore.objects, keyOf(&v1alpha1.EtcdBackup{}, "hourly"))
+	l.wantOutdated(metav1.ConditionTrue)
+}
+
+func TestRebuildSparesAVolumeThatReturnsWhileItWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		ordinal     int
+		lacksLabels bool
+	}{"the first": {0, false}, "another": {1, false}, "without labels": {0, true}} {
+		t.Run(name, func(t *testing.T) {
+			l, b := fromSnapshot(t)
+			l.wantWaitFor(string(b.add(1, ofSecondEtcd)))
+			pvc := render.PVC(l.names, c.ordinal)
+			if c.lacksLabels {
+				pvc.Labels = nil
+			}
+			l.provision(pvc)
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.RestoreFrom.AllowOutdated = true })
+			l.reconcileRestore(time.Minute)
+			if len(all[*corev1.Pod](l.apiStore)) > 0 {
+				t.Fatal("a pod has started")
+			}
+			l.wantStatus(pvc.Name + " belongs to an earlier Etcd")
+		})
+	}
+}
+
+func TestRebuildOfAnEarlierReleaseFinishes(t *testing.T) {
+	l, _ := fromSnapshot(t)
+	l.isSeedSlow = true
+	l.seedJob()
+	l.claim(0).Annotations, l.etcd().Status.Recovery.Founder.State, l.isSeedSlow = nil, v1alpha1.DiskEmpty, false
+	delete(l.apiStore.objects, keyOf(&corev1.Pod{}, "main-seed"))
+	l.restartManager()
+	l.reconcileRestore(restoreTakes)
+	l.wantReady()
 }

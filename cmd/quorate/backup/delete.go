@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -21,11 +22,14 @@ and recorded changes of the earlier or concurrent history that SNAPSHOT belongs 
 The command prints a plan, and asks for confirmation and for the name of the cluster. It refuses
 the current history, objects that the backup's key does not verify, and any deletion during a
 restore. You need the same access as for quorate backup keys, and permission to list the
-operations and the Etcds in the backup's namespace.`
+operations and the Etcds in the backup's namespace.
+
+Without --force, it also refuses a history that was written in the last week, that began before a
+concurrent one, or whose data the current cluster has started without.`
 
 type deleteOptions struct {
-	snapshot, confirm      string
-	history, planOnly, yes bool
+	snapshot, confirm             string
+	history, force, planOnly, yes bool
 }
 
 func newDeleteCommand(o *options) *cobra.Command {
@@ -50,6 +54,7 @@ func newDeleteCommand(o *options) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&d.history, "history", false, "Delete all snapshots and recorded changes of the snapshot's history.")
+	flags.BoolVar(&d.force, "force", false, "Delete a history although the plan warns that it may still be needed.")
 	flags.BoolVar(&d.planOnly, "plan", false, "Print the plan and exit without changing anything.")
 	flags.BoolVar(&d.yes, "yes", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
 	flags.StringVar(&d.confirm, "confirm", "", "Name of the cluster, to confirm the deletion without typing the name at the prompt.")
@@ -58,12 +63,12 @@ func newDeleteCommand(o *options) *cobra.Command {
 }
 
 func (w *workspace) planDelete(ctx context.Context, d deleteOptions) (backup.DeletePlan, error) {
+	plan, err := w.repository.PlanDelete(ctx, d.snapshot, d.history)
 	if w.backup != nil {
-		if err := operate.CheckNoRestore(ctx, w.client, w.backup); err != nil {
+		if err := operate.CheckNoRestore(ctx, w.client, w.backup, plan.Objects); err != nil {
 			return backup.DeletePlan{}, err
 		}
 	}
-	plan, err := w.repository.PlanDelete(ctx, d.snapshot, d.history)
 	return plan, w.explainRefusal(err)
 }
 
@@ -73,12 +78,14 @@ func (w *workspace) deleteSnapshots(cmd *cobra.Command, d deleteOptions) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "Delete %s and %s of recorded changes of cluster %s:\n",
-		format.Count(len(plan.Snapshots), "snapshot", "snapshots"), format.Count(plan.Segments, "segment", "segments"), cluster)
-	for _, e := range plan.Snapshots {
-		fmt.Fprintf(out, "  %s (revision %d, %s)\n", e.Name, e.Revision, format.Bytes(e.Size))
+	printDeletePlan(out, cluster, plan)
+	risks := plan.Risks(w.now())
+	for _, risk := range risks {
+		fmt.Fprintln(out, "Warning:", risk)
 	}
-	fmt.Fprintln(out, "This cannot be undone. Make sure that no restore and no manifest's restoreFrom needs this data.")
+	if len(risks) > 0 && !d.force {
+		return errors.New("the history may still be needed, so nothing was deleted; to delete it despite the warnings, pass --force")
+	}
 	if d.planOnly {
 		return nil
 	}
@@ -102,4 +109,21 @@ func (w *workspace) deleteSnapshots(cmd *cobra.Command, d deleteOptions) error {
 		}
 	}
 	return err
+}
+
+func printDeletePlan(out io.Writer, cluster string, plan backup.DeletePlan) {
+	fmt.Fprintf(out, "Delete %s and %s of recorded changes of cluster %s:\n",
+		format.Count(len(plan.Snapshots), "snapshot", "snapshots"), format.Count(plan.Segments, "segment", "segments"), cluster)
+	for _, e := range plan.Snapshots {
+		note := ""
+		if e.UndoOf != "" {
+			note = ", safety snapshot of restore " + e.UndoOf
+		}
+		fmt.Fprintf(out, "  %s (revision %d, %s%s)\n", e.Name, e.Revision, format.Bytes(e.Size), note)
+	}
+	if !plan.Deleted.Until.IsZero() {
+		fmt.Fprintf(out, "Deleted history: %s\nKept history:    %s\n", plan.Deleted, plan.Kept)
+		fmt.Fprintln(out, "The backup may report SnapshotsVanished for a day.")
+	}
+	fmt.Fprintln(out, "This cannot be undone. Make sure that no restore and no manifest's restoreFrom needs this data.")
 }

@@ -30,13 +30,15 @@ func TestDelete(t *testing.T) {
 	w.outlastDrill()
 	w.says(1, "delete --history "+twoOClock+confirmed, "may be the current one")
 	w.says(1, "delete "+drillSnapshot+confirmed, "pass --history")
-	w.says(0, drill+" --plan"+confirmed, "Delete 1 snapshot and 1 segment")
-	w.says(1, drill+" --yes --confirm typo"+fromStore, "typo")
+	w.says(1, drill+confirmed, "in the last week", "pass --force")
+	w.says(0, drill+" --force --plan"+confirmed, "Delete 1 snapshot and 1 segment", "SnapshotsVanished",
+		"Deleted history: from 2030-01-02T14:01:00Z to 2030-01-02T14:05:00Z", "Kept history:    from 2030-01-02T14:00:00Z")
+	w.says(1, drill+" --force --yes --confirm typo"+fromStore, "typo")
 	check(t, os.WriteFile("bucket/"+restore.MarkerName, nil, 0o600))
 	w.says(1, drill+confirmed, "unfinished restore")
 	check(t, os.Remove("bucket/"+restore.MarkerName))
 	wantObjects(8)
-	w.says(0, drill+confirmed, "Deleted changes-", "Deleted "+drillSnapshot)
+	w.says(0, drill+" --force"+confirmed, "Deleted changes-", "Deleted "+drillSnapshot)
 	wantObjects(5)
 	w.says(0, "keys --revision 14"+fromStore, "/registry/namespaces/shop")
 
@@ -53,7 +55,7 @@ func TestDeleteKeepsWhatARestoreNeeds(t *testing.T) {
 	check(t, os.WriteFile("a.db", sample.Of(t, "/a"), 0o600))
 	w.storesFile(twoOClock, "a.db", 2)
 	w.storesFile(threeOClock, "a.db", snapshot.RevisionBump+3)
-	const earlier = "delete hourly -n factory --history --plan " + twoOClock
+	const earlier = "delete hourly -n factory --history --force --plan " + twoOClock
 	w.says(0, earlier, "Delete 1 snapshot and 0 segments")
 
 	base, err := changes.Archive{Store: w.store, Key: w.key}.Describe(t.Context(), twoOClock)

@@ -165,6 +165,34 @@ func (h Histories) IsConcurrent(t Timeline) bool {
 	return len(h.rivals[t]) > 0 && h.setAside[t] || isContested && h.periods[rival].From.Before(h.periods[t].From)
 }
 
+// AreRivals reports whether two timelines ran at the same time.
+func (h Histories) AreRivals(a, b Timeline) bool { return slices.Contains(h.rivals[a], b) }
+
+// MayBeOriginal reports whether a timeline began before one of its rivals, or has been restored less often.
+func (h Histories) MayBeOriginal(t Timeline) bool {
+	return slices.ContainsFunc(h.rivals[t], func(rival Timeline) bool {
+		return h.periods[t].From.Before(h.periods[rival].From) || t.epoch < rival.epoch
+	})
+}
+
+// PeriodOf returns when a timeline's cluster ran.
+func (h Histories) PeriodOf(t Timeline) Period { return h.periods[t] }
+
+// Current returns the timeline of the backup's own cluster, or else the newest one.
+func (h Histories) Current() Timeline { return h.current[0] }
+
+// IsMissedPredecessor reports whether the current cluster has started without a timeline's data. x is the index that h has judged.
+func (h Histories) IsMissedPredecessor(x *Index, t Timeline) bool {
+	return slices.ContainsFunc(h.current, func(current Timeline) bool {
+		base := h.lastSnapshots[current]
+		if base == nil || h.AreRivals(current, t) {
+			return false
+		}
+		pair := x.Only(func(other Timeline) bool { return other == t || other == current })
+		return pair.checkSuccessor(Point{Base: *base, Revision: h.periods[current].last}) != nil
+	})
+}
+
 // IsSetAside reports whether a timeline is chosen only by name, because another one is preferred.
 func (h Histories) IsSetAside(t Timeline) bool { return h.setAside[t] }
 

@@ -20,6 +20,8 @@ type Snapshots struct {
 	Trusted []snapshot.Meta
 	// Unreadable names the snapshots whose metadata the store has refused, oldest first. They may be any owner's.
 	Unreadable []string
+	// Rejected describes the newest snapshots that are not trusted, or are omitted.
+	Rejected []Problem
 
 	// damaged is the trusted metadata of snapshots that are missing or resized.
 	damaged []snapshot.Meta
@@ -54,13 +56,21 @@ func (a Archive) AllSnapshots(ctx context.Context) (Snapshots, error) {
 	return a.readableSnapshots(ctx, func(snapshot.Meta) bool { return true })
 }
 
+// OwnSnapshots returns the owner's snapshots, including those of earlier Etcds.
+func (a Archive) OwnSnapshots(ctx context.Context) (Snapshots, error) {
+	return a.readableSnapshots(ctx, a.Owner.Owns)
+}
+
 func (a Archive) readableSnapshots(ctx context.Context, owns func(snapshot.Meta) bool) (Snapshots, error) {
 	var l Listing
 	skipping := &skippingUnreadable{Store: a.Store}
 	a.Store = skipping
 	damaged, err := a.listSnapshotsOf(ctx, &l, owns)
 	slices.Sort(skipping.skipped)
-	return Snapshots{Trusted: l.Snapshots, Unreadable: skipping.skipped, damaged: damaged}, err
+	for _, c := range l.claims {
+		l.Rejected = newestProblems(append(l.Rejected, c.problems...))
+	}
+	return Snapshots{Trusted: l.Snapshots, Unreadable: skipping.skipped, Rejected: l.Rejected, damaged: damaged}, err
 }
 
 // raisesFloor reports whether clients have seen the revision of such a snapshot. An import has another cluster's.
@@ -69,7 +79,7 @@ func raisesFloor(k snapshot.Kind) bool { return k != snapshot.KindImported }
 // RevisionFloor returns the highest revision that the store shows the owner's clients to have seen, including those of
 // earlier Etcds. A restored cluster must start above it. With an error, it returns what it has found.
 func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
-	found, snapshotsErr := a.readableSnapshots(ctx, a.Owner.Owns)
+	found, snapshotsErr := a.OwnSnapshots(ctx)
 	floor, segmentsErr := a.RevisionFloorWith(ctx, found)
 	return floor, cmp.Or(snapshotsErr, segmentsErr)
 }

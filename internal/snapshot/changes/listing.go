@@ -248,7 +248,7 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 		return nil, err
 	}
 	if at, isIncomplete := snapshot.ParseName(found.OmittedBefore); isIncomplete {
-		text := "the prefix has too many snapshots, so those before " + found.OmittedBefore + " can be used only by name, without a target"
+		text := "the prefix has too many snapshots, so those before " + found.OmittedBefore + " can be used only by name"
 		l.Rejected = append(l.Rejected, Problem{at, text})
 	}
 	sizes := map[string]int64{}

@@ -41,8 +41,9 @@ func IsLeftOut(origin *v1alpha1.DataOrigin, at time.Time, revision int64) bool {
 		if at.Unix() == r.DataTime.Unix() { // A status has whole seconds.
 			return revision > r.Revision
 		}
-		// An idle cluster has the restored revision at later times too.
-		return revision != r.Revision && r.DataTime.Unix() < at.Unix() && at.Unix() <= r.Time.Unix()
+		// An idle cluster has the restored revision at later times too. The source of a lost copy may have outlasted that copy.
+		isLater := revision != r.Revision && r.DataTime.Unix() < at.Unix() || snapshot.IsRestoredSince(r.Revision, revision)
+		return isLater && at.Unix() <= r.Time.Unix()
 	})
 }
 

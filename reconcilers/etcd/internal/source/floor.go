@@ -26,11 +26,11 @@ func (r *Source) Floor(ctx context.Context, chosen Verified) (int64, error) {
 		return floor, nil
 	}
 	// A new Etcd has no backup's status to go by.
-	rebuild, err := r.surveyStores(ctx)
+	surveyed, err := r.surveyStores(ctx)
 	if err != nil {
 		return 0, err
 	}
-	point := backup.StateIn(chosen.Meta)
+	rebuild, point := surveyed.result, backup.StateIn(chosen.Meta)
 	warnings := rebuild.Warnings(point)
 	switch err := rebuild.Store.Err; {
 	case errors.Is(err, store.ErrDenied): // Credentials that can only read objects are enough for a restore.

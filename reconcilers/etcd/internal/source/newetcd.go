@@ -1,7 +1,6 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +17,12 @@ type newEtcd struct {
 	backup.Rebuild
 	// hasAuth is set if spec.etcd.auth decides about authentication, and not the snapshot.
 	hasAuth bool
+	// stores are those of Backups.
+	stores []otherStore
 }
+
+// outdatedError is a refusal by Rebuild.Check, which lasts until somebody acts.
+type outdatedError struct{ error }
 
 // resolveForNewEtcd refuses a point that is probably not what the manifest was written for.
 func (b *build) resolveForNewEtcd(ctx context.Context) (changes.Point, error) {
@@ -35,7 +39,10 @@ func (b *build) resolveForNewEtcd(ctx context.Context) (changes.Point, error) {
 		return p, fmt.Errorf("the source may have required authentication at the target, and the restore would disable authentication. "+
 			"Set spec.etcd.auth, or accept that by setting spec.etcd.restoreFrom.target.baseSnapshot to %s", p.Base.Name)
 	}
-	return p, cmp.Or(e.Check(p), err) // Newer data in another store is the more useful advice.
+	if refusal := e.Check(p); refusal != nil { // Newer data in another store is the more useful advice.
+		return p, outdatedError{refusal}
+	}
+	return p, err
 }
 
 // storeLag is how long the store may lack a time that a backup's status lists, with a minute for the upload.

@@ -70,6 +70,8 @@ type Source struct {
 	Out    *state.Outcome
 	Memory *Memory
 	Live   client.Reader
+	// Surveys is shared by all Etcds.
+	Surveys *Turns
 	// OpenStore opens the object store of a backup.
 	OpenStore func(context.Context, *v1alpha1.EtcdBackup) (store.Store, error)
 	// Lifetime ends when the controller stops. A build runs under it.

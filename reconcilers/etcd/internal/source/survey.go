@@ -44,17 +44,17 @@ type otherStore struct {
 }
 
 // surveyStores returns what the stores of spec.etcd.restoreFrom and of the Etcd's backups have, or an InProgressError.
-func (r *Source) surveyStores(ctx context.Context) (backup.Rebuild, error) {
+func (r *Source) surveyStores(ctx context.Context) (*survey, error) {
 	backups, err := r.otherStores(ctx)
 	if err != nil {
-		return backup.Rebuild{}, err
+		return nil, err
 	}
 	s, clock := r.Memory.survey.Load(), r.State.Clock
 	isCurrent := s != nil && reflect.DeepEqual(&s.from, r.restoreFrom) && slices.Equal(s.backups, backups)
 	if !isCurrent || !s.expires.IsZero() && clock.Now().After(s.expires) {
 		s, err = r.startSurvey(ctx, backups, s.findings())
 		if err != nil {
-			return backup.Rebuild{}, err
+			return nil, err
 		}
 		select {
 		case <-s.done:
@@ -65,15 +65,18 @@ func (r *Source) surveyStores(ctx context.Context) (backup.Rebuild, error) {
 	select {
 	case <-s.done:
 	default:
-		return backup.Rebuild{}, InProgressError("Looking for newer data in the object stores.")
+		return nil, InProgressError("Looking for newer data in the object stores.")
 	}
 	if s.expires.IsZero() {
 		s.expires = clock.Now().Add(buildRetry + clock.Since(s.result.Time) + pauseAfter(s.result))
 	}
-	return s.result, nil
+	return s, nil
 }
 
 func pauseAfter(r backup.Rebuild) time.Duration {
+	if r.Store.Err != nil { // The outage of a store may end at any time.
+		return 0
+	}
 	snapshots := r.Store.Snapshots
 	for _, s := range r.Backups {
 		snapshots += s.Snapshots
@@ -125,7 +128,12 @@ func (r *Source) startSurvey(ctx context.Context, backups []otherStore, earlier 
 	}
 	lifetime, cancel := context.WithCancel(r.Lifetime)
 	owner := changes.Owner{Namespace: e.Namespace, Cluster: e.Name, EtcdUID: string(e.UID)}
+	turns := r.Surveys
 	read := func(v Verified, from *v1alpha1.RestoreFrom) backup.Survey {
+		if err := turns.take(lifetime, owner.Namespace); err != nil {
+			return backup.Survey{Err: err}
+		}
+		defer turns.release(owner.Namespace)
 		ctx, cancel := context.WithTimeout(lifetime, surveyTimeout)
 		defer cancel()
 		return backup.Open(v.store, v.key, owner).Survey(ctx, from)
@@ -140,7 +148,8 @@ func (r *Source) startSurvey(ctx context.Context, backups []otherStore, earlier 
 			if found.Err == nil {
 				found = read(opened[i], nil)
 			}
-			if found.Err != nil && len(earlier[b].States) > 0 {
+			isUnread := found.Err != nil || found.Skipped != nil && len(found.States) == 0
+			if isUnread && len(earlier[b].States) > 0 {
 				found = earlier[b]
 			}
 			found.Backup = b.backup

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -116,7 +117,7 @@ func (r *Source) retryBuild(b *build) {
 		if r.restoreFrom != nil { // It is retried for ever, so a build that always fails gets at most half of the time.
 			b.retryAt = b.retryAt.Add(now.Sub(b.began))
 		}
-		if b.newEtcd != nil {
+		if errors.As(b.current().err, new(outdatedError)) {
 			b.retryAt = b.retryAt.Add(pauseAfter(b.newEtcd.Rebuild))
 		}
 	}
@@ -128,7 +129,12 @@ func (r *Source) retryBuild(b *build) {
 // ensureBuild starts a build, unless this process has one with the same purpose. It returns the one that runs.
 func (r *Source) ensureBuild(ctx context.Context, b *build) (*build, error) {
 	if running := r.Memory.build.Load(); running != nil && running.derivation.Token == r.Token && running.merges == b.merges {
-		return running, nil
+		if running.newEtcd == nil || running.current().err == nil { // Floor checks a successful build against the current stores.
+			return running, nil
+		}
+		if stores, err := r.otherStores(ctx); err != nil || slices.Equal(stores, running.newEtcd.stores) {
+			return running, err
+		}
 	}
 	r.Memory.StopBuild()
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
@@ -145,12 +151,12 @@ func (r *Source) ensureBuild(ctx context.Context, b *build) (*build, error) {
 		b.repository.Owner.EtcdUID = string(s.Etcd.UID)
 		b.startRevision = StartRevision(s.Etcd)
 	case b.merges == "":
-		rebuild, err := r.surveyStores(ctx)
+		surveyed, err := r.surveyStores(ctx)
 		if err != nil {
 			return nil, err
 		}
-		b.repository.Owner = rebuild.Store.Source
-		b.newEtcd = &newEtcd{Rebuild: rebuild, hasAuth: s.Names.Settings().Auth != nil}
+		b.repository.Owner = surveyed.result.Store.Source
+		b.newEtcd = &newEtcd{Rebuild: surveyed.result, stores: surveyed.backups, hasAuth: s.Names.Settings().Auth != nil}
 	}
 	lifetime, stop := context.WithCancel(r.Lifetime)
 	b.cancel = stop

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
+	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -36,5 +38,16 @@ func TestEnsureBuildCancelsTheBuildOfAnotherToken(t *testing.T) {
 	}
 	if r.Memory.build.Load() != nil {
 		t.Error("the earlier build is still stored")
+	}
+}
+
+func TestFailedBuildInALargeStoreIsRetriedSoon(t *testing.T) {
+	now := time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)
+	r := &Source{State: &state.Observed{Clock: clocktesting.NewFakePassiveClock(now)}}
+	b := &build{newEtcd: &newEtcd{}, state: buildState{err: snapshot.ErrScratchInUse}}
+	b.newEtcd.Store.Snapshots = 10_000
+	r.retryBuild(b)
+	if got := b.retryAt.Sub(now); got != buildRetry {
+		t.Errorf("the build is retried after %s, want %s", got, buildRetry)
 	}
 }

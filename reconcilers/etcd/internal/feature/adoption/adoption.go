@@ -113,7 +113,8 @@ func (r *Reconciler) whyUnverified(ctx context.Context, id rejoin.ID) string {
 
 func (r *Reconciler) reportUnverified(why string) error {
 	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrOrphanedResource, fmt.Sprintf("Objects of an earlier Etcd with this name exist, but are not adopted: %s. "+
-		"To adopt them anyway, recreate this Etcd with spec.storage.adoptClusterID. To create a new cluster, delete the objects with the labels %s.",
+		"To adopt them anyway, recreate this Etcd with spec.storage.adoptClusterID, and without spec.etcd.restoreFrom. "+
+		"To create a new cluster, delete the objects with the labels %s.",
 		why, metav1.FormatLabelSelector(r.State.Names.Selector())))
 	return state.ErrSkipToStatus
 }

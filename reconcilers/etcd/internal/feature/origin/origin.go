@@ -51,6 +51,11 @@ func (r *Reconciler) ReportOutdated(ctx context.Context) error {
 	}
 	slices.SortFunc(backups.Items, func(a, b v1alpha1.EtcdBackup) int { return strings.Compare(a.Name, b.Name) })
 	c := outdated(e, backups.Items)
+	// The data is still missing after its backup has been moved or deleted. A restore that changes the origin removes the condition.
+	was := meta.FindStatusCondition(r.Out.Status.Conditions, v1alpha1.ConditionDataOutdated)
+	if was != nil && was.Status == metav1.ConditionTrue && c.Status != metav1.ConditionTrue && acknowledgement(e) != "" {
+		c = *was
+	}
 	if c.Reason == "" {
 		r.Out.RemoveConditions(v1alpha1.ConditionDataOutdated)
 		return nil
@@ -74,6 +79,8 @@ func acknowledgement(e *v1alpha1.Etcd) string {
 
 // outdated returns the condition, which has no reason if nothing is wrong.
 func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Condition) {
+	annotation := v1alpha1.AnnotationAcknowledgeOutdated + "=" + acknowledgement(e)
+	acknowledge := shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name, annotation)
 	for _, b := range backups {
 		if b.Spec.EtcdRef.Name != e.Name {
 			continue
@@ -82,23 +89,37 @@ func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Conditi
 			if !changes.IsLeftOut(e.Status.Origin, earlier.Time.Time, earlier.Revision) {
 				continue
 			}
-			annotation := v1alpha1.AnnotationAcknowledgeOutdated + "=" + acknowledgement(e)
 			return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonBackupHasOtherData, Message: fmt.Sprintf(
 				"This Etcd was created without the data of an earlier Etcd with its name, which EtcdBackup %s has up to revision %d (%s). "+
 					"To plan the restore of that data, run %q. To keep the current data instead, run %q, and then take a snapshot.",
-				b.Name, earlier.Revision, conditions.Time(earlier.Time.Time), earlier.RestoreCommand,
-				shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name, annotation))}
+				b.Name, earlier.Revision, conditions.Time(earlier.Time.Time), earlier.RestoreCommand, acknowledge)}
 		}
-		if isUnread(&b) {
+		if cause := unreadCondition(&b.Status, e.Status.Origin); cause != "" {
 			c = metav1.Condition{Status: metav1.ConditionUnknown, Reason: v1alpha1.ReasonBackupUnread, Message: fmt.Sprintf(
-				"EtcdBackup %s cannot read its store, which may have newer data than this Etcd was created with. Check its Ready condition.", b.Name)}
+				"EtcdBackup %s cannot read all of its store, which may have newer data than this Etcd was created with. "+
+					"Check its %s condition. To end this check, run %q.", b.Name, cause, acknowledge)}
 		}
 	}
 	return c
 }
 
-func isUnread(b *v1alpha1.EtcdBackup) bool {
+// unreadCondition names the condition that says why a backup has not read its whole store since the last rebuild, or returns "".
+// A backup that has outlasted the earlier Etcd still lists what it has read before.
+func unreadCondition(status *v1alpha1.TalosEtcdBackupStatus, origin *v1alpha1.DataOrigin) string {
+	rebuilt := origin.Rebuilds[len(origin.Rebuilds)-1].Time.Time
 	reasons := []string{v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable, v1alpha1.ReasonIdentityUnusable}
-	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
-	return len(b.Status.Snapshots) == 0 && ready != nil && slices.Contains(reasons, ready.Reason)
+	isFailing := func(kind string) bool {
+		c := meta.FindStatusCondition(status.Conditions, kind)
+		return c != nil && slices.Contains(reasons, c.Reason)
+	}
+	hasSnapshot := slices.ContainsFunc(status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Time.After(rebuilt) })
+	switch {
+	case isFailing(v1alpha1.ConditionReady) && !hasSnapshot:
+		return v1alpha1.ConditionReady
+	case isFailing(v1alpha1.ConditionRecording) && !changes.RecordedOf(status.Continuous).Until.After(rebuilt):
+		return v1alpha1.ConditionRecording
+	case meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionSnapshotsUnproved):
+		return v1alpha1.ConditionSnapshotsUnproved
+	}
+	return ""
 }

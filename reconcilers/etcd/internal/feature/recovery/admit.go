@@ -42,8 +42,12 @@ func (c checks) admitRestoreFrom(ctx context.Context) replacing.Result {
 	if err := c.Observe.RefreshPods(ctx); err != nil || len(c.State.PVCs) == 0 {
 		return resultOfCall(err)
 	}
+	return failedForPVC(c.State.PVCs[0].Name)
+}
+
+func failedForPVC(name string) replacing.Result {
 	return failed("PVC %s belongs to an earlier Etcd, and its data may be newer than the snapshot. "+
-		"Delete the earlier Etcd's PVCs, or remove spec.etcd.restoreFrom, and the status will show how to adopt them", c.State.PVCs[0].Name)
+		"Delete the earlier Etcd's PVCs, or remove spec.etcd.restoreFrom, and the status will show how to adopt them", name)
 }
 
 // replacesCluster reports whether an operation asks for a restore or a quorum recovery. CRDs are upgraded

@@ -9,9 +9,12 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/seed"
@@ -53,6 +56,28 @@ func (r seeder) awaitVolume(ctx context.Context) replacing.Result {
 	}
 	if pvc := s.AwaitedPVC(); pvc != "" {
 		return working("The members have stopped. PVC " + pvc + " will be recreated with its data once the Terminating PVC is gone.")
+	}
+	if r.kind == replacing.RestoreFrom {
+		return r.checkOwnVolumes(ctx)
+	}
+	return done
+}
+
+// checkOwnVolumes fails if a PVC has appeared that spec.etcd.restoreFrom has not created. Releases up to 7e6178c2
+// did not mark the founder's PVC. They recorded its disk as empty, which holds for as long as that PVC exists.
+func (r seeder) checkOwnVolumes(ctx context.Context) replacing.Result {
+	if err := r.Observe.RefreshPods(ctx); err != nil {
+		return resultOfCall(err)
+	}
+	s, founder := r.State, &r.Out.Status.Recovery.Founder
+	if s.PVC(0) == nil {
+		founder.State = v1alpha1.DiskUnknown
+	}
+	for _, pvc := range s.PVCs {
+		isOfEarlierRelease := founder.State == v1alpha1.DiskEmpty && pvc.Name == s.Names.PVC(0)
+		if pvc.Annotations[render.JobAnnotation] != string(s.Etcd.UID) && !isOfEarlierRelease {
+			return failedForPVC(pvc.Name)
+		}
 	}
 	return done
 }
@@ -185,8 +210,8 @@ func (r seeder) createPod(ctx context.Context, founder int) replacing.Result {
 		}
 	}
 	if s.PVC(founder) == nil {
-		if err := r.Apply.Client.Create(ctx, render.PVC(s.Names, founder)); client.IgnoreAlreadyExists(err) != nil {
-			return resultOfWrite(err)
+		if result := r.createPVC(ctx, founder); result.Verdict != replacing.Done {
+			return result
 		}
 	}
 	pod := render.SeedPod(desired.Params(s, r.Out), work, s.Names.PVC(founder), r.identity())
@@ -194,6 +219,19 @@ func (r seeder) createPod(ctx context.Context, founder int) replacing.Result {
 	err = r.Apply.Client.Create(ctx, pod)
 	if successor.IsOverQuota(err) && s.Clock.Since(s.Etcd.Status.Recovery.Since.Time) < quotaDelay {
 		return done
+	}
+	return resultOfWrite(err)
+}
+
+func (r seeder) createPVC(ctx context.Context, founder int) replacing.Result {
+	pvc := render.PVC(r.State.Names, founder)
+	if r.kind != replacing.RestoreFrom {
+		return resultOfWrite(client.IgnoreAlreadyExists(r.Apply.Client.Create(ctx, pvc)))
+	}
+	metav1.SetMetaDataAnnotation(&pvc.ObjectMeta, render.JobAnnotation, string(r.State.Etcd.UID))
+	err := r.Apply.Client.Create(ctx, pvc)
+	if apierrors.IsAlreadyExists(err) { // It has just appeared, or lacks the Etcd's labels.
+		return failedForPVC(r.State.Names.PVC(founder))
 	}
 	return resultOfWrite(err)
 }

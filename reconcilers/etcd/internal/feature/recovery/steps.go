@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -55,7 +56,8 @@ func (r steps) returnToPending(ctx context.Context) replacing.Result {
 func (r steps) recordSeeding(ctx context.Context) replacing.Result {
 	status := r.Out.Status
 	if status.Recovery == nil { // A new Etcd has no members to stop.
-		status.Recovery = &v1alpha1.Recovery{Token: r.source.Token, Founder: v1alpha1.MemberDisk{Name: r.State.Names.Pod(0), State: v1alpha1.DiskEmpty}}
+		founder := v1alpha1.MemberDisk{Name: r.State.Names.Pod(0), State: v1alpha1.DiskUnknown} // See checkOwnVolumes.
+		status.Recovery = &v1alpha1.Recovery{Token: r.source.Token, Founder: founder}
 	}
 	status.Recovery.Step, status.Recovery.Since = v1alpha1.RecoverySeeding, r.State.Now()
 	return resultOfCall(r.Out.WriteStatus(ctx))
@@ -83,6 +85,9 @@ func (r steps) commit(ctx context.Context) replacing.Result {
 		status.Lineage.CompletedOperations = guard.WithCompleted(status.Lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
 	}
 	if r.kind != replacing.RecoverQuorum { // A quorum recovery keeps the data that may be wrong or outdated.
+		if !equality.Semantic.DeepEqual(status.Origin, status.Recovery.Origin) {
+			r.Out.RemoveConditions(v1alpha1.ConditionDataOutdated)
+		}
 		status.Origin = status.Recovery.Origin
 		status.Repair.OverwrittenDispute = metav1.Time{}
 	}
