@@ -169,6 +169,7 @@ packages:
     default: long
     ci: [TestFixedSeeds]
     alone:
+      TestCompany: 10
       TestExternalMembersAreReplacedWithoutGap: 4
       TestExternalPasswordAndRestore: 4
       TestExternalWipeBehindManyWrites: 3

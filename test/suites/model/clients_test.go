@@ -102,7 +102,7 @@ func (h *history) readEpoch(c *clientv3.Client, etcd int, began time.Time) *epoc
 	all, response := h.readKeys(c)
 	e := &epoch{
 		etcd: etcd, began: began, first: response.Header.Revision, initial: all,
-		accesses: []accessChange{{access: h.readAccess(c)}}, lifetimes: map[int64]int64{},
+		accesses: []accessChange{{access: h.readAccess(c)}}, lifetimes: map[int64]int64{}, startedEmpty: response.Header.Revision == 1,
 	}
 	leases := leasesOf(all)
 	lifetimes := h.inParallel("the lifetimes", len(leases), func(ctx context.Context, i int) (int64, error) {

@@ -1,8 +1,8 @@
 // Package model plays a user of backups and restores through random histories, and compares the
 // product with a model of what each moment's state was.
 //
-// The API server, the manager, etcd, the object store and the command line are real. The tests import
-// no package of the product, so they also run in a checkout of an earlier release.
+// The API server, the manager, etcd, the object store and the command line are real. Only guest_test.go
+// imports packages of the product, with which it writes another cluster's objects.
 //
 //	timeline_test.go  the model of the data
 //	ledger_test.go    the model of what the backup has promised
@@ -13,4 +13,6 @@
 //	volumes_test.go   lost volumes
 //	watch_test.go     a slow watch
 //	prune_test.go     a pruning that does not depend on the length of a history
+//	company_test.go   other clusters in the prefix, snapshots that are put back, and a changed prefix
+//	rebuild_test.go   rebuilds from the manifests
 package model

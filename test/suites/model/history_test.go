@@ -57,8 +57,18 @@ func actionsOf(kind backupKind, s security) []action {
 	return etcdActions()
 }
 
+// companyActions let others use the backup's store.
+func companyActions() []action {
+	return []action{
+		{"second cluster", 2, (*history).addNeighbour},
+		{"restored copy", 2, (*history).runCopy},
+		{"put back", 1, (*history).putBack},
+		{"change the prefix", 1, (*history).changePrefix},
+	}
+}
+
 func externalActions() []action {
-	return append(clientActions(), []action{
+	return slices.Concat(clientActions(), companyActions(), []action{
 		{"manager away", 3, (*history).withoutManager},
 		{"store away", 2, (*history).withoutStore},
 		{"snapshot", 6, (*history).takeSnapshot},
@@ -73,11 +83,11 @@ func externalActions() []action {
 		{"search the history", 3, (*history).searchHistory},
 		{"recreate the backup", 2, (*history).recreateBackup},
 		{"edit the backup", 3, (*history).editBackup},
-	}...)
+	})
 }
 
 func etcdActions() []action {
-	return append(clientActions(), []action{
+	return slices.Concat(clientActions(), companyActions(), []action{
 		{"manager away", 3, (*history).withoutManager},
 		{"store away", 2, (*history).withoutStore},
 		{"snapshot", 6, (*history).takeSnapshot},
@@ -98,9 +108,13 @@ func etcdActions() []action {
 		{"hibernate", 2, (*history).hibernate},
 		{"edit the declared users", 4, (*history).editDeclaredUsers},
 		{"recreate the Etcd", 2, (*history).recreateEtcd},
+		{"rebuild", 2, (*history).rebuild},
+		{"rebuild from a snapshot", 1, (*history).rebuildFromSnapshot},
+		{"rebuild after a move", 1, (*history).rebuildAfterMove},
+		{"rebuild before the backup", 1, (*history).rebuildBeforeBackup},
 		{"recreate the backup", 2, (*history).recreateBackup},
 		{"edit the backup", 3, (*history).editBackup},
-	}...)
+	})
 }
 
 // security is how an Etcd is protected.
@@ -130,11 +144,12 @@ type history struct {
 	tally *tally
 	// random is replaced at each step, so that a choice which depends on timing does not change the later steps.
 	random *rand.Rand
+	seed   uint64
 	step   int
 	broken map[promise]bool
 	// taken has the names of the actions so far.
 	taken map[string]bool
-	// isBrief leaves out the long waits.
+	// isBrief is set if the actions are given. It leaves out the long waits, and none of the parts of an action.
 	isBrief bool
 
 	kind               backupKind
@@ -147,7 +162,15 @@ type history struct {
 	store           *s3.Server
 	proxy           *s3.Proxy
 	client          *clientv3.Client
+	identity        string
 	identityFile    string
+	prefix          string
+	// source is the cluster's NAMESPACE/NAME, once the store has another cluster.
+	source string
+	// foreign has the modification time of each object of another cluster or of a previous prefix, by its path.
+	foreign map[string]time.Time
+	// archive has the objects of the snapshots that the user has taken.
+	archive map[string][]byte
 	// external is nil if the cluster is an Etcd.
 	external *etcdcluster.Cluster
 	ownCalls callCounter
@@ -164,6 +187,8 @@ type history struct {
 	overtaken excuse
 	// disturbed excuses a failed snapshot and its leftovers, because the manager, the store or the cluster was away.
 	disturbed excuse
+	// copied is open while the prefix has the history of a restored copy.
+	copied excuse
 	// outageEnded is when the manager or the store last came back.
 	outageEnded time.Time
 	// recordedSince is when the user last created the backup or turned the recording on.
@@ -175,7 +200,8 @@ var versions = []string{"3.5.35", "3.6.16", "3.7.3"}
 // newHistory gives consecutive seeds different versions of etcd.
 func newHistory(t *testing.T, kind backupKind, seed uint64, total *tally) *history {
 	h := &history{
-		t: t, kind: kind, tally: total, random: rand.New(rand.NewPCG(seed, 0)), broken: map[promise]bool{}, taken: map[string]bool{},
+		t: t, kind: kind, tally: total, seed: seed, random: rand.New(rand.NewPCG(seed, 0)),
+		broken: map[promise]bool{}, taken: map[string]bool{}, foreign: map[string]time.Time{}, archive: map[string][]byte{},
 		version:  versions[seed%3],
 		security: []security{plain, byHand, declared}[seed/3%3],
 		// On fake nodes, peers connect from an address that Quorate's certificates do not name.
@@ -209,19 +235,27 @@ func play(t *testing.T, kind backupKind, seed uint64, total *tally, continues fu
 
 // playActions runs a history with one step for each named action. The seed draws only the details of the steps.
 func playActions(t *testing.T, kind backupKind, seed uint64, names ...string) (total tally) {
-	h := newHistory(t, kind, seed, &total)
+	startBrief(t, kind, seed, &total).takeSteps(names...)
+	return total
+}
+
+func startBrief(t *testing.T, kind backupKind, seed uint64, total *tally) *history {
+	h := newHistory(t, kind, seed, total)
 	h.isBrief = true
 	h.setUp()
 	h.settings.window = time.Hour // Otherwise, the speed of the machine would decide what expires.
 	h.applyBackup()
 	h.awaitRecording()
+	return h
+}
+
+func (h *history) takeSteps(names ...string) {
 	for _, name := range names {
 		h.step++
-		h.random = rand.New(rand.NewPCG(seed, uint64(h.step)))
+		h.random = rand.New(rand.NewPCG(h.seed, uint64(h.step)))
 		h.takeNamed(name)
 		h.checkPromises()
 	}
-	return total
 }
 
 // takeNamed repeats an action until it is possible. The action may need other draws, or a change that is not listed yet.

@@ -43,18 +43,23 @@ type snapshot struct {
 	FirstPart     bool
 	Additional    bool
 	OfEarlierEtcd bool
+	Concurrent    bool
+	KeptUntil     time.Time
 
 	epoch *epoch
 	// displaced is set once the retention no longer keeps the snapshot.
 	displaced bool
-	// pinned is set if the snapshot was listed after its external cluster had been replaced.
+	// pinned is set if the snapshot was listed after its external cluster had been replaced, or if it was retained when
+	// its Etcd was recovered, or restored without a safety snapshot.
 	pinned bool
+	// isPutBack is set while the backup exists that has seen the snapshot return.
+	isPutBack bool
 }
 
 func (s snapshot) isOrdinary() bool { return s.UndoOf == "" && !s.Additional }
 
 // isRetained reports whether the snapshot must exist whatever the window needs. No history outlasts a safety snapshot's week.
-func (s snapshot) isRetained() bool { return s.pinned || !s.Additional && !s.displaced }
+func (s snapshot) isRetained() bool { return s.pinned || s.isPutBack || !s.Additional && !s.displaced }
 
 func (s snapshot) moment() moment {
 	return moment{s.epoch, s.Revision, period{s.Time, s.Time.Add(arrival)}}
@@ -90,6 +95,26 @@ func (l *ledger) addSnapshot(s snapshot) {
 
 func hasSnapshot(all []snapshot, name string) bool {
 	return slices.ContainsFunc(all, func(s snapshot) bool { return s.Name == name })
+}
+
+// newestOrdinary needs such a snapshot to exist.
+func (l *ledger) newestOrdinary() snapshot {
+	return l.snapshots[slices.IndexFunc(l.snapshots, snapshot.isOrdinary)]
+}
+
+// oldestPutBack returns the time since which all recorded changes stay, or zero.
+func (l *ledger) oldestPutBack() (at time.Time) {
+	for _, s := range l.snapshots {
+		if s.isPutBack {
+			at = s.Time
+		}
+	}
+	return at
+}
+
+func (l *ledger) endsInSafetySnapshot(e *epoch) bool {
+	i := slices.IndexFunc(l.snapshots, func(s snapshot) bool { return s.epoch == e })
+	return i >= 0 && l.snapshots[i].UndoOf != ""
 }
 
 // expire ends the promises that the settings no longer keep. The snapshots of an Etcd never displace those of its predecessor.

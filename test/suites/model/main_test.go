@@ -98,7 +98,7 @@ func TestFixedSeeds(t *testing.T) {
 	}
 }
 
-// The actions of the next three tests are too rare for a short run of new seeds.
+// The actions of the next four tests are too rare for a short run of new seeds.
 
 func TestWritesDuringRestores(t *testing.T) {
 	playActions(t, etcdBackup, 2, "write", "snapshot", "write during a restore", "undo")
@@ -110,6 +110,35 @@ func TestLostVolumes(t *testing.T) {
 
 func TestSlowWatch(t *testing.T) {
 	playActions(t, externalBackup, 5, "write", "slow watch", "prune", "save the latest")
+}
+
+func TestCompany(t *testing.T) {
+	t.Run("shared prefix", func(t *testing.T) {
+		playActions(t, etcdBackup, 3, "second cluster", "restored copy", "put back", "manager away", "snapshot")
+	})
+	t.Run("external", func(t *testing.T) {
+		playActions(t, externalBackup, 1, "restored copy", "wipe", "change the prefix", "second cluster", "save")
+	})
+	t.Run("rebuilds", func(t *testing.T) {
+		playActions(t, etcdBackup, 8, "rebuild", "rebuild from a snapshot", "rebuild after a move", "rebuild before the backup")
+	})
+	t.Run("without recording", func(t *testing.T) {
+		h := newHistory(t, etcdBackup, 4, &tally{})
+		h.setUp()
+		h.settings.window, h.settings.retention = 0, 2
+		h.applyBackup()
+		h.takeSteps("write", "snapshot")
+		first := h.listedSnapshot()
+		h.takeSteps("delete", "snapshot")
+		h.restore(func() *target { return first })
+		h.takeSteps("snapshot", "snapshot", "snapshot", "put back", "lose all volumes", "snapshot", "snapshot")
+	})
+	t.Run("recovered empty successor", func(t *testing.T) {
+		h := startBrief(t, etcdBackup, 0, &tally{})
+		h.takeSteps("write", "snapshot", "recreate the Etcd", "snapshot", "lose most volumes")
+		h.checkDefault()
+		h.takeSteps("restore the latest", "restore the default")
+	})
 }
 
 func TestNewSeeds(t *testing.T) { playNewSeeds(t, etcdBackup) }

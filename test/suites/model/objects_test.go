@@ -43,11 +43,10 @@ func (h *history) setUp() {
 	h.t.Cleanup(h.tearDown)
 	h.startManager()
 
-	identity, err := age.GenerateX25519Identity()
-	h.must(err)
-	h.applySecret("store", fmt.Sprintf("identity: %s, accessKeyID: %s, secretAccessKey: %s", identity, s3.AccessKeyID, s3.SecretAccessKey))
+	h.identity = h.newIdentity()
+	h.applySecret("store", fmt.Sprintf("identity: %s, accessKeyID: %s, secretAccessKey: %s", h.identity, s3.AccessKeyID, s3.SecretAccessKey))
 	h.identityFile = filepath.Join(h.t.TempDir(), "identity.txt")
-	h.must(os.WriteFile(h.identityFile, []byte(identity.String()), 0o600))
+	h.must(os.WriteFile(h.identityFile, []byte(h.identity), 0o600))
 	if h.kind == externalBackup {
 		h.createExternal()
 	} else {
@@ -55,6 +54,12 @@ func (h *history) setUp() {
 	}
 	h.settings = settings{interval: 5 * time.Second, window: pick(h, windows...), retention: 3, schedule: never()}
 	h.recordedSince = time.Now()
+}
+
+func (h *history) newIdentity() string {
+	identity, err := age.GenerateX25519Identity()
+	h.must(err)
+	return identity.String()
 }
 
 func (h *history) tearDown() {
@@ -107,9 +112,13 @@ func (h *history) quorate(format string, args ...any) (output, error) {
 }
 
 // quorateOffline runs the command line with the store and the identity, and without Kubernetes.
-func (h *history) quorateOffline(format string, args ...any) (output, error) {
+func (h *history) quorateOffline(prefix, format string, args ...any) (output, error) {
 	env := []string{"KUBECONFIG=" + os.DevNull, "AWS_ACCESS_KEY_ID=" + s3.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + s3.SecretAccessKey}
-	return h.runCommand(fmt.Sprintf(format, args...), env, "--store", "s3://"+s3.Bucket, "--s3-endpoint", h.proxy.URL, "--identity", h.identityFile)
+	flags := []string{"--store", "s3://" + path.Join(s3.Bucket, prefix), "--s3-endpoint", h.proxy.URL, "--identity", h.identityFile}
+	if h.source != "" {
+		flags = append(flags, "--source", h.source)
+	}
+	return h.runCommand(fmt.Sprintf(format, args...), env, flags...)
 }
 
 func (h *history) runCommand(line string, env []string, flags ...string) (output, error) {
@@ -189,10 +198,25 @@ func (h *history) events(object string) []corev1.Event {
 	return list.Items
 }
 
-// files returns the modification time of each object in the bucket.
-func (h *history) files() map[string]time.Time {
+func (h *history) eventMessages(object string) (shown output) {
+	for _, event := range h.events(object) {
+		shown.stdout += event.Message + "\n"
+	}
+	return shown
+}
+
+func (h *history) pathIn(prefix, name string) string {
+	return filepath.Join(h.store.Buckets, s3.Bucket, prefix, name)
+}
+
+func (h *history) pathOf(name string) string { return h.pathIn(h.prefix, name) }
+
+// files returns the modification time of each object in the backup's prefix.
+func (h *history) files() map[string]time.Time { return h.filesIn(h.prefix) }
+
+func (h *history) filesIn(prefix string) map[string]time.Time {
 	found := map[string]time.Time{}
-	entries, _ := os.ReadDir(filepath.Join(h.store.Buckets, s3.Bucket)) // The caller reports the objects as missing.
+	entries, _ := os.ReadDir(h.pathIn(prefix, "")) // The caller reports the objects as missing.
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil {
 			found[e.Name()] = info.ModTime()

@@ -44,6 +44,15 @@ const (
 	recoveryKeepsAll   promise = "a quorum recovery keeps all that the surviving member had"
 	noStaleTime        promise = "no time is listed at which the watch was far behind"
 	slowWatchHasNoGap  promise = "a slow watch loses no revision"
+	defaultIsRestored  promise = "after a restore, the default is an additional snapshot, and not the rejected data"
+	foreignStays       promise = "no object of another cluster or of a previous prefix is changed"
+	ownIsChosen        promise = "no other cluster's data is chosen, or listed as the backup's own"
+	copyIsReported     promise = "a restored copy in the prefix is reported, and nothing else"
+	putBackStays       promise = "a snapshot that is put back is listed, and kept for a week"
+	moveLosesNothing   promise = "after a change of the prefix, both prefixes have the last state"
+	rebuildHasNewest   promise = "a rebuild has the newest data, or waits and names it"
+	omissionIsNamed    promise = "a rebuild from a named snapshot says which changes it leaves out"
+	outdatedIsReported promise = "outdated data, and no other, has a lasting warning and is restored only by name"
 )
 
 // settling is how long a status may take to show a change, including a new manager's election.
@@ -69,8 +78,11 @@ func (h *history) checkPromises() {
 	h.checkList()
 	h.checkContents()
 	h.checkAlarms()
+	h.checkForeign()
 	if h.external != nil {
 		h.check(replacedIsExact, settling, h.checkReplacements)
+	} else {
+		h.check(outdatedIsReported, 2*settling, h.checkOutdated) // The condition can take half a minute to follow the backup.
 	}
 }
 
@@ -90,6 +102,7 @@ func (h *history) list() status {
 	b := h.backup()
 	for i := range b.Status.Snapshots {
 		s := &b.Status.Snapshots[i]
+		h.must(require(!h.isForeign(s.Name), "%s: status.snapshots has %s", ownIsChosen, s.Name))
 		s.Revision = max(s.Revision, 1) // That of an empty cluster is left out.
 		s.epoch = h.timeline.find(s.Revision, s.Time)
 		h.must(require(s.epoch != nil, "no cluster had revision %d of snapshot %s", s.Revision, s.Name))
@@ -139,9 +152,17 @@ func (h *history) checkContents() {
 	}
 }
 
+const allKeys = "--prefix / -o json"
+
 // readAndCompare breaks a promise unless the backup has the keys of a target.
-func (h *history) readAndCompare(p promise, t *target) {
-	out, err := h.quorate("backup get %s %s --prefix / -o json", backupName, t.flags("--", ""))
+func (h *history) readAndCompare(p promise, t *target) output {
+	out, err := h.quorate("backup get %s %s %s", backupName, t.flags("--", ""), allKeys)
+	h.compareOutput(p, t, out, err)
+	return out
+}
+
+// compareOutput takes the result of quorate backup get.
+func (h *history) compareOutput(p promise, t *target, out output, err error) {
 	if err != nil {
 		h.fail(listedIsRead, "%v", err)
 		return
@@ -202,9 +223,11 @@ func (h *history) checkAlarms() {
 	for _, e := range h.events(backupName) {
 		var isTrue bool
 		switch e.Reason {
-		case "ChangesDamaged", "SnapshotsUnproved", "SnapshotsVanished", "MarkerUnproved": // No history touches the bucket.
+		case "ChangesDamaged", "SnapshotsUnproved", "SnapshotsVanished", "MarkerUnproved": // No history damages the backup.
 		case "ClusterReplaced":
-			isTrue = h.replacedCondition != ""
+			isTrue = h.external != nil && h.timeline.current().etcd > 0
+		case "ConcurrentHistory":
+			isTrue = h.copied.covers(lastSeen(e))
 		case "RecordingGap":
 			isTrue = h.overtaken.covers(lastSeen(e))
 		default:
@@ -231,6 +254,9 @@ func (h *history) checkPruned(since time.Time) {
 		return
 	}
 	etcd, cutoff := h.timeline.current().etcd, since.Add(-h.settings.window-2*h.settings.interval)
+	if at := h.ledger.oldestPutBack(); !at.IsZero() && at.Before(cutoff) {
+		cutoff = at
+	}
 	created := h.timeline[slices.IndexFunc(h.timeline, func(e *epoch) bool { return e.etcd == etcd })].began
 	h.check(unneededGoes, patience, func() error {
 		listed := h.list()
@@ -242,8 +268,9 @@ func (h *history) checkPruned(since time.Time) {
 				ordinary++
 			}
 			isKept := s.epoch.etcd != etcd || s.UndoOf != "" || s.isOrdinary() && ordinary <= h.settings.retention
+			isProtected := h.isSpared(s.epoch) || h.showsOverlap(s, listed.Snapshots)
 			precedesEmptying := h.external != nil && len(s.moment().keys()) > 10*len(listed.Snapshots[0].moment().keys())
-			if !isKept && !precedesEmptying && !base.IsZero() {
+			if !isKept && !isProtected && !precedesEmptying && !base.IsZero() {
 				return fmt.Errorf("%s is still listed, although the window begins after %s", s.Name, clock(cutoff))
 			}
 			if base.IsZero() && s.Time.Before(cutoff) && !s.InParts {
@@ -252,11 +279,15 @@ func (h *history) checkPruned(since time.Time) {
 		}
 		var expired []string
 		for name, modified := range h.files() {
+			if h.isForeign(name) {
+				continue
+			}
 			isUnlisted := strings.HasSuffix(name, ".snapshot.age") && !hasSnapshot(slices.Concat(listed.Snapshots, listed.OtherSnapshots), name)
 			if isUnlisted && modified.Before(cutoff) && !h.disturbed.covers(modified) {
 				return fmt.Errorf("%s is in the bucket, and is not listed", name)
 			}
-			if isSegment(name) && modified.After(created) && modified.Before(base) {
+			isOld := isSegment(name) && modified.After(created) && modified.Before(base)
+			if isOld && !h.isSpared(h.timeline.find(h.lastRevisionOf(name), modified)) {
 				expired = append(expired, name)
 			}
 		}

@@ -2,6 +2,7 @@ package model
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -9,8 +10,13 @@ import (
 // prune takes three snapshots, and shortens the window so that it begins after the second one. The first snapshot and the
 // changes before it must then leave the bucket, while the window still needs the second snapshot.
 func (h *history) prune() bool {
-	if h.settings.window == 0 {
+	if h.settings.window == 0 || !h.ledger.oldestPutBack().IsZero() {
 		return false
+	}
+	usual := h.settings
+	if usual.retention < 3 { // The second snapshot has to outlast the third and a scheduled one.
+		h.settings.retention = 3
+		h.applySettings(usual)
 	}
 	h.awaitRecording()
 	earlier := h.files()
@@ -32,10 +38,10 @@ func (h *history) prune() bool {
 	h.write()
 	h.takeSnapshot()
 
-	usual, before := h.settings, h.files()
+	long, before := h.settings, h.files()
 	h.settings.retention, h.settings.window = 1, time.Since(windowBegins).Truncate(time.Second)
-	h.applySettings(usual)
-	h.check(unneededGoes, settling, func() error {
+	h.applySettings(long)
+	h.check(unneededGoes, patience, func() error { // A pruning that has met an outage of the store pauses.
 		files := h.files()
 		unneeded = slices.DeleteFunc(unneeded, func(name string) bool { return files[name].IsZero() })
 		return require(len(unneeded) == 0, "the bucket still has %v", unneeded)
@@ -50,6 +56,36 @@ func (h *history) prune() bool {
 }
 
 func isSegment(name string) bool { return strings.HasPrefix(name, "changes-") }
+
+// lastRevisionOf reads a segment's name, as docs/development/segments.md describes it.
+func (h *history) lastRevisionOf(segment string) int64 {
+	revision, err := strconv.ParseInt(strings.Split(segment, "-")[7], 10, 64)
+	h.must(err)
+	return revision
+}
+
+// isSpared reports whether an epoch has ended without a safety snapshot, so that its objects stay for a week.
+func (h *history) isSpared(e *epoch) bool {
+	return e != nil && e != h.timeline.current() && !h.ledger.endsInSafetySnapshot(e)
+}
+
+// spare promises that no later snapshot displaces those of an epoch that has just ended without a safety snapshot.
+func (h *history) spare(ended *epoch) {
+	h.list()
+	for i, s := range h.ledger.snapshots {
+		if s.epoch == ended && s.isRetained() {
+			h.ledger.snapshots[i].pinned = true
+		}
+	}
+}
+
+// showsOverlap reports whether a listed snapshot is the cluster's oldest, which stays beside a copy's history or a spared epoch.
+func (h *history) showsOverlap(s snapshot, listed []snapshot) bool {
+	isOlder := func(other snapshot) bool { return other.epoch == s.epoch && other.Time.Before(s.Time) }
+	isSpared := func(other snapshot) bool { return other.epoch.etcd == s.epoch.etcd && h.isSpared(other.epoch) }
+	isNeeded := h.copied.isOpen || slices.ContainsFunc(h.ledger.snapshots, isSpared)
+	return isNeeded && s.epoch == h.timeline.current() && !slices.ContainsFunc(listed, isOlder)
+}
 
 func (h *history) countPruned(before map[string]time.Time) {
 	after := h.files()

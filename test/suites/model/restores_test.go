@@ -12,6 +12,9 @@ import (
 
 const confirmed = "--override --yes --follow --confirm " + etcdName
 
+// predecessorRefusal is in the refusal of a state whose cluster has started empty, or with outdated data.
+const predecessorRefusal = "the data of its predecessor"
+
 // advisedTarget finds the target in the command that a paused operation prints.
 var advisedTarget = regexp.MustCompile(`--snapshot etcd-\w+\.snapshot\.age( --to-revision \d+)?`)
 
@@ -34,6 +37,8 @@ func (h *history) restore(choose func() *target) bool {
 	h.addRestored(t, h.readEpoch(h.client, old.etcd, began), out)
 	if undo == "" {
 		h.undo = &target{snapshot: h.awaitSafetySnapshot(), moments: []moment{{old, old.revision(), period{began, began}}}}
+	} else {
+		h.spare(old)
 	}
 	return true
 }
@@ -53,25 +58,61 @@ func (h *history) restoreTarget(t *target, flags string) (output, error) {
 func (h *history) addRestored(t *target, restored *epoch, out output) {
 	h.tally.restores++
 	old := h.timeline.current()
-	isEarlierState := slices.ContainsFunc(t.moments, func(m moment) bool { return m.epoch != old && maps.Equal(m.keys(), restored.initial) })
+	isEarlierState := slices.ContainsFunc(t.moments, func(m moment) bool {
+		return m.etcd < old.etcd && maps.Equal(m.keys(), restored.initial)
+	})
 	if t.isImplicit() && !isEarlierState && h.isEmptySuccessor() {
 		h.fail(noEmptySuccessor, "the restore has completed with %d keys of the new Etcd", len(restored.initial))
 	}
 	if old.access().closed && !restored.access().closed && !out.says("Authentication may be disabled") {
 		h.fail(staysClosed, "authentication is off, and the plan has not said so")
 	}
-	h.addSuccessor(restored)
+	restored.isOutdated = !slices.ContainsFunc(t.moments, func(m moment) bool { return !m.isOutdated })
+	if t.isImplicit() && restored.isOutdated {
+		h.fail(outdatedIsReported, "the restore has chosen the outdated data")
+	}
+	h.addSuccessor(restored, 0)
 	h.checkRestored(t, restored, out)
 	h.checkDeclaredUsers(h.client)
+	h.sometimesCheckDefault()
 }
 
-// addSuccessor continues the timeline after a restore or a quorum recovery, neither of which may repeat a revision.
-func (h *history) addSuccessor(restored *epoch) {
+// sometimesCheckDefault may let the next step come before the snapshot, if the recording needs that snapshot anyway.
+func (h *history) sometimesCheckDefault() {
+	if h.settings.window == 0 || !h.isBrief && h.oneIn(2) {
+		h.checkDefault()
+	}
+}
+
+// checkDefault waits for the snapshot that follows a restore, and wants a plan to choose it.
+func (h *history) checkDefault() {
+	e := h.timeline.current()
+	h.check(defaultIsRestored, patience, func() error {
+		listed := h.list().Snapshots
+		if len(listed) == 0 || listed[0].epoch != e {
+			return fmt.Errorf("none of the %d snapshots is of the new cluster", len(listed))
+		}
+		s := listed[0]
+		if !s.Additional && h.settings.schedule != everyMinute {
+			return fmt.Errorf("%s counts for the retention", s.Name)
+		}
+		out, err := h.quorate("restore etcd %s --plan", etcdName)
+		if e.isOutdated || h.isEmptySuccessor() {
+			return require(err != nil && out.says(predecessorRefusal), "the plan is not refused: %s%s", out.stdout, out.stderr)
+		}
+		return require(out.says(s.Name), "the plan does not name %s: %s%s", s.Name, out.stdout, out.stderr)
+	})
+}
+
+// addSuccessor continues the timeline after a restore or a quorum recovery, neither of which may repeat a revision
+// of the Etcd with the number firstEtcd, or of a later one.
+func (h *history) addSuccessor(restored *epoch, firstEtcd int) {
 	old := h.timeline.current()
 	h.note("the cluster has %d keys at revision %d, and the access %+v", len(restored.initial), restored.first, restored.access())
 	h.must(require(restored.first > old.revision(), "the revision went from %d to %d", old.revision(), restored.first))
 	for _, s := range h.ledger.snapshots {
-		h.must(require(restored.first > s.Revision || !s.isRetained(), "snapshot %s already has revision %d", s.Name, s.Revision))
+		isKnown := s.isRetained() && s.epoch.etcd >= firstEtcd
+		h.must(require(restored.first > s.Revision || !isKnown, "snapshot %s already has revision %d", s.Name, s.Revision))
 	}
 	h.timeline = append(h.timeline, restored)
 }
@@ -98,9 +139,9 @@ func (h *history) runRestore(flags string) (out output, err error) {
 
 // checkRefusal accepts the refusals that the manual describes. Nothing that was listed may be refused.
 func (h *history) checkRefusal(t *target, isRecorded bool, out output, err error) {
-	isNewEtcd := slices.ContainsFunc(t.moments, func(m moment) bool { return m.etcd > 0 && m.first == 1 })
+	isNewEtcd := slices.ContainsFunc(t.moments, func(m moment) bool { return m.etcd > 0 && m.startedEmpty })
 	switch {
-	case t.isImplicit() && isNewEtcd && out.says("the data of its predecessor"):
+	case t.isImplicit() && slices.ContainsFunc(t.moments, moment.mayLackEarlierData) && out.says(predecessorRefusal):
 		h.note("refused, because the Etcd lacks its predecessor's data")
 	case t.latest && !isRecorded && (isNewEtcd || out.says("is safety snapshot") || out.says("no unbroken recording")):
 		h.note("refused, because the newest state has no snapshot yet")
@@ -109,17 +150,11 @@ func (h *history) checkRefusal(t *target, isRecorded bool, out output, err error
 	}
 }
 
-// isUnrestoredSuccessor reports whether the Etcd was recreated, and was not restored since.
-func (h *history) isUnrestoredSuccessor() bool {
-	e := h.timeline.current()
-	return e.etcd > 0 && e.first == 1
-}
-
 // isEmptySuccessor reports whether the Etcd was never restored since it replaced one whose keys are in the backup.
 func (h *history) isEmptySuccessor() bool {
 	e := h.timeline.current()
 	hasEarlierKeys := func(m moment) bool { return m.etcd < e.etcd && len(m.keys()) > 0 }
-	return e.first == 1 && len(e.changes) < 1000 &&
+	return e.startedEmpty && e.revision()%revisionBump <= 1000 &&
 		(slices.ContainsFunc(h.ledger.snapshots, func(s snapshot) bool { return s.isRetained() && hasEarlierKeys(s.moment()) }) ||
 			slices.ContainsFunc(h.ledger.promised(0), func(s span) bool { return hasEarlierKeys(s.epoch.at(s.ToRevision)) }))
 }
@@ -272,7 +307,7 @@ func (h *history) clone() bool {
 	}
 	name := fmt.Sprint("copy-", h.step)
 	h.note("create Etcd %s from %s", name, t.fields())
-	h.applyEtcd(name, 1, fmt.Sprintf(", restoreFrom: {%s, %s}", h.storeFields(), t.fields()))
+	h.applyEtcd(name, 1, h.restoreFrom(h.prefix, t))
 	var isRefused bool
 	err := h.eventually(limit, "the clone", func(context.Context) error {
 		err := h.checkReady(name)
@@ -295,10 +330,6 @@ func (h *history) checkClone(name string, t *target) {
 	c := h.connect(name, name)
 	defer func() { _ = c.Close() }()
 	got := h.readEpoch(c, 0, time.Now())
-	var shown output
-	for _, event := range h.events(name) {
-		shown.stdout += event.Message + "\n"
-	}
-	h.checkRestored(t, got, shown)
+	h.checkRestored(t, got, h.eventMessages(name))
 	h.checkDeclaredUsers(c)
 }

@@ -34,7 +34,7 @@ func (h *history) save(t *target, flags string) (file string, shown output) {
 		h.fail(noEmptySuccessor, "the file was saved: %s%s", shown.stdout, shown.stderr)
 	case err == nil:
 		return file, shown
-	case t.isImplicit() && e.etcd > 0 && e.first < revisionBump && shown.says("the data of its predecessor"):
+	case t.isImplicit() && e.etcd > 0 && e.first < revisionBump && shown.says(predecessorRefusal):
 		h.note("refused, because the cluster lacks its predecessor's data")
 	case t.latest && !isRecorded && shown.says("no unbroken recording"):
 		h.note("refused, because the newest state has no snapshot yet")
@@ -47,7 +47,7 @@ func (h *history) save(t *target, flags string) (file string, shown output) {
 func (h *history) saveOffline(t *target, flags, file string) (shown output, err error) {
 	h.note("save %s with only the store", flags)
 	run := func(context.Context) error {
-		shown, err = h.quorateOffline("backup save %s --output-file %s", flags, file)
+		shown, err = h.quorateOffline(h.prefix, "backup save %s --output-file %s", flags, file)
 		return err
 	}
 	if run(h.t.Context()) != nil && time.Since(t.time) < storeLag {

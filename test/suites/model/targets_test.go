@@ -39,13 +39,15 @@ func (t *target) flags(prefix, snapshotFlag string) (flags string) {
 	return flags
 }
 
-// fields returns a time, a revision or a snapshot for restoreFrom.
+// fields returns the target or the snapshot for restoreFrom.
 func (t *target) fields() string {
 	base := ""
 	if t.snapshot != "" {
 		base = ", baseSnapshot: " + t.snapshot
 	}
 	switch {
+	case t.latest:
+		return "target: {latest: true}"
 	case t.revision != 0:
 		return fmt.Sprintf("target: {revision: %d%s}", t.revision, base)
 	case !t.time.IsZero():
@@ -157,10 +159,14 @@ func (h *history) latest() *target {
 
 // defaultSnapshot is the newest one that is no safety snapshot. Another one may be listed before the command runs.
 func (h *history) defaultSnapshot() *target {
-	for _, s := range h.list().Snapshots {
+	listed := h.list()
+	unlisted := period{time.Now().Add(-arrival), time.Now()}
+	if c := listed.condition("Reconciling"); c.Reason == "TakingSnapshot" && c.LastTransitionTime.Time.Before(unlisted.from) {
+		unlisted.from = c.LastTransitionTime.Time
+	}
+	for _, s := range listed.Snapshots {
 		if s.UndoOf == "" {
-			now := time.Now()
-			return &target{moments: append(h.timeline.current().during(period{now.Add(-arrival), now}), s.moment())}
+			return &target{moments: append(h.timeline.current().during(unlisted), s.moment())}
 		}
 	}
 	return nil

@@ -68,7 +68,14 @@ type epoch struct {
 	accesses []accessChange
 	// lifetimes has the seconds that each lease was granted for.
 	lifetimes map[int64]int64
+	// startedEmpty outlasts a quorum recovery, which brings no data.
+	startedEmpty bool
+	// isOutdated is set if the data comes from a rebuild that has missed newer data in the backup.
+	isOutdated bool
 }
+
+// mayLackEarlierData reports whether Quorate may refuse to choose this cluster's state without a snapshot's name.
+func (e *epoch) mayLackEarlierData() bool { return e.etcd > 0 && e.startedEmpty || e.isOutdated }
 
 func (e *epoch) revision() int64 { return e.first + int64(len(e.changes)) }
 

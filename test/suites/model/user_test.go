@@ -114,8 +114,12 @@ func (h *history) editDeclaredUsers() bool {
 }
 
 // storeFields are those that a backup and restoreFrom share.
-func (h *history) storeFields() string {
-	return fmt.Sprintf("identityRef: {name: store}, objectStore: {endpoint: %q, bucket: %s, credentialsRef: {name: store}}", h.proxy.URL, s3.Bucket)
+func (h *history) storeFields(prefix string) string {
+	fields := fmt.Sprintf("endpoint: %q, bucket: %s, credentialsRef: {name: store}", h.proxy.URL, s3.Bucket)
+	if prefix != "" {
+		fields += ", prefix: " + prefix
+	}
+	return "identityRef: {name: store}, objectStore: {" + fields + "}"
 }
 
 // clusterFields tell a backup its cluster.
@@ -140,7 +144,8 @@ func (h *history) applyBackup() {
 		fields += fmt.Sprintf(", continuous: {interval: %s, window: %s}", h.settings.interval, h.settings.window)
 	}
 	h.note("apply the backup with %s", fields)
-	h.apply("{apiVersion: quorate.dev/v1alpha1, kind: %s, metadata: {name: %s}, spec: {%s, %s, %s}}", h.kind.name, backupName, h.clusterFields(), h.storeFields(), fields)
+	h.apply("{apiVersion: quorate.dev/v1alpha1, kind: %s, metadata: {name: %s}, spec: {%s, %s, %s}}",
+		h.kind.name, backupName, h.clusterFields(), h.storeFields(h.prefix), fields)
 	h.await("the backup to be reconciled", func(context.Context) error {
 		b := h.backup()
 		return require(b.Status.ObservedGeneration == b.Metadata.Generation, "it has observed generation %d", b.Status.ObservedGeneration)
@@ -178,13 +183,21 @@ func (h *history) applySettings(old settings) {
 	h.ledger.expire(old, h.timeline.current().etcd, time.Now())
 }
 
-func (h *history) recreateBackup() bool {
+func (h *history) deleteBackup() {
 	h.note("delete the backup")
 	h.kubectl("", "delete", h.kind.resource, backupName)
 	h.disturbed.begin()
 	if time.Since(h.outageEnded) < settling { // The status is gone before a manager could store it, so only the store is left.
 		h.ledger.forgetIdleTime(time.Now().Add(-storeLag))
 	}
+	// A new backup recognizes only an upload that is an hour late.
+	for i := range h.ledger.snapshots {
+		h.ledger.snapshots[i].isPutBack = false
+	}
+}
+
+func (h *history) recreateBackup() bool {
+	h.deleteBackup()
 	if h.oneIn(2) {
 		h.write()
 	}
@@ -211,6 +224,7 @@ func (h *history) takeSnapshot() bool {
 	if taken.epoch != e || taken.Revision != e.revision() {
 		h.fail(exactKeys, "the new snapshot has revision %d, want %d", taken.Revision, e.revision())
 	}
+	h.archiveSnapshot(taken.Name)
 	h.checkPruned(began)
 	return true
 }

@@ -72,8 +72,7 @@ func (h *history) loseOneVolume() bool {
 }
 
 func (h *history) loseMostVolumes() bool {
-	// A recovery ignores the backup, so a recreated Etcd would then count as restored, and could repeat its predecessor's revisions.
-	if h.replicas < 3 || h.isUnrestoredSuccessor() {
+	if h.replicas < 3 {
 		return false
 	}
 	h.awaitReady()
@@ -87,7 +86,10 @@ func (h *history) loseMostVolumes() bool {
 	h.must(err)
 	h.reconnect()
 	recovered := h.readEpoch(h.client, old.etcd, began)
-	h.addSuccessor(recovered)
+	recovered.startedEmpty, recovered.isOutdated = old.startedEmpty, old.isOutdated
+	// A recovery does not read the backup, so an Etcd that has started empty goes on repeating its predecessor's revisions.
+	h.addSuccessor(recovered, old.etcd)
+	h.spare(old)
 	if !maps.Equal(recovered.initial, old.keys()) {
 		h.fail(recoveryKeepsAll, "%s", difference(recovered.initial, old.keys()))
 	}
@@ -99,13 +101,14 @@ func (h *history) loseMostVolumes() bool {
 			h.fail(recoveryKeepsAll, "lease %x has %d s, want %d s", id, lifetime, old.lifetimes[id])
 		}
 	}
+	h.sometimesCheckDefault()
 	return true
 }
 
 // loseAllVolumes restores the latest state, which must have every listed write, and may have later ones.
 func (h *history) loseAllVolumes() bool {
 	old := h.timeline.current()
-	if h.isUnrestoredSuccessor() { // Its latest state may be refused, which would end the history.
+	if old.mayLackEarlierData() { // Its latest state may be refused, which would end the history.
 		return false
 	}
 	h.awaitReady()
@@ -124,5 +127,6 @@ func (h *history) loseAllVolumes() bool {
 	h.must(require(err == nil, "%s: %w", listedIsRestored, err))
 	h.reconnect()
 	h.addRestored(t, h.readEpoch(h.client, old.etcd, began), out)
+	h.spare(old)
 	return true
 }
