@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // maxUnstored is the longest idle period that any release has listed without storing a segment.
@@ -51,6 +53,7 @@ func (a Archive) CloseChain(ctx context.Context, listed Recorded) error {
 func (a Archive) openTail(ctx context.Context, listed Recorded) (tail Segment, found bool, err error) {
 	err = a.eachTrustedSegment(ctx, func(s Segment) { // Names sort by Until.
 		switch {
+		case snapshot.IsRestoredSince(listed.Revision, s.Last): // A restored copy may record beside the cluster.
 		case s.Last >= listed.Revision && !s.From.After(listed.Until):
 			idle := listed.Until.Sub(s.Until)
 			tail = s
