@@ -19,7 +19,7 @@ type EtcdStatus struct {
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
 	// joined the existing cluster as a voting member. ClusterShared, Paused,
 	// VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-	// DataOutdated, Reconciling and Stalled are present only while True.
+	// DataOutdated, Reconciling and Stalled are absent instead of False.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

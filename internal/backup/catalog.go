@@ -109,7 +109,8 @@ func (c Catalog) Others() []Entry {
 }
 
 // Past returns the snapshots that were taken, newest first, except those with a time in the future.
-func (c Catalog) Past(now time.Time) (out []snapshot.Meta) {
+func (c Catalog) Past(now time.Time) []snapshot.Meta {
+	out := make([]snapshot.Meta, 0, len(c.Taken))
 	for _, e := range c.Taken {
 		if !e.isAhead(now) {
 			out = append(out, e.Meta)
@@ -167,8 +168,16 @@ func (c Catalog) MayHaveSegments() bool {
 	return len(c.EarlierUIDs()) > 0 || slices.ContainsFunc(c.Taken, func(e Entry) bool { return e.isOfRestore() || e.isAdditional() })
 }
 
-// Listed are the snapshots that were taken, without the parts of others.
-func (c Catalog) Listed() []Entry { return slices.DeleteFunc(slices.Clone(c.Taken), c.isPart) }
+// Listed returns the snapshots that were taken, without the parts of others. The caller must not change the result.
+func (c Catalog) Listed() []Entry { return without(c.Taken, c.isPart) }
+
+// without copies the entries only if one is left out, because 10,000 of them take megabytes.
+func without(entries []Entry, isLeftOut func(Entry) bool) []Entry {
+	if !slices.ContainsFunc(entries, isLeftOut) {
+		return entries
+	}
+	return slices.DeleteFunc(slices.Clone(entries), isLeftOut)
+}
 
 // SavedVersions returns the snapshots of a dispute's versions, oldest first.
 func (c Catalog) SavedVersions(dispute time.Time) (saved []Entry) {

@@ -128,6 +128,9 @@ func (c Catalog) SeenBy(v Viewpoint, now time.Time) Catalog {
 }
 
 func (c *Catalog) separateConcurrent() {
+	if !slices.Contains(slices.Collect(maps.Values(c.concurrent)), true) {
+		return
+	}
 	all := c.Taken
 	c.Taken = make([]Entry, 0, len(all))
 	for _, e := range all {

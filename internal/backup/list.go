@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -70,11 +69,13 @@ var errResized = errors.New("the snapshot's size does not match its metadata")
 
 // arrange pairs the snapshots' objects with their metadata. metas are by the snapshot's name.
 func arrange(objects []store.Info, metas map[string]stored.Description, isTalos bool) (c Catalog) {
-	metas = maps.Clone(metas)
+	hasData := make(map[string]bool, len(objects))
+	c.Taken = slices.Grow(c.Taken, min(len(objects), len(metas))+1) // An entry is large, and a cycle adds one.
 	isImported := func(m snapshot.Meta) bool { return !isTalos && m.Kind() == snapshot.KindImported }
 	for _, object := range objects {
 		d, ok := metas[object.Name]
 		switch {
+		case hasData[object.Name]:
 		case !ok:
 			c.Incomplete = append(c.Incomplete, object)
 		case d.IsForeign:
@@ -88,10 +89,10 @@ func arrange(objects []store.Info, metas map[string]stored.Description, isTalos 
 		default:
 			c.Taken = append(c.Taken, Entry{Meta: d.Meta, MetaObject: d.Object, MetaSum: d.Sum})
 		}
-		delete(metas, object.Name)
+		hasData[object.Name] = true
 	}
-	for _, d := range metas { // Their snapshots are gone.
-		if d.IsTrusted() && !isImported(d.Meta) {
+	for name, d := range metas {
+		if !hasData[name] && d.IsTrusted() && !isImported(d.Meta) {
 			c.Incomplete = append(c.Incomplete, d.Object)
 		}
 	}

@@ -87,11 +87,12 @@ func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) chan
 // surplus returns the snapshots beyond retention and keep. It never returns the newest verified one, the newest one
 // that was taken with a quorum, one that can undo a recent restore, or one whose time is in the future.
 func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time) (out []Entry) {
-	byAge := keptByAge(slices.DeleteFunc(slices.Clone(c.Taken), func(e Entry) bool { return e.isAhead(now) }), keep)
+	byAge := keptByAge(without(c.Taken, func(e Entry) bool { return e.isAhead(now) }), keep)
 	verified := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Verified != nil && !e.isAhead(now) })
 	fresh := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Fresh() && !e.isAhead(now) })
 	// Without the snapshot after a restore, the default would be the rejected data again.
 	byDefault := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Kind().MayBeDefault() && !e.isAhead(now) })
+	out = slices.Grow(out, max(0, len(c.Taken)-retention))
 	kept := 0
 	for i, e := range c.Taken {
 		switch {
@@ -135,7 +136,7 @@ func keptByAge(entries []Entry, keep v1alpha1.KeepPolicy) map[string]bool {
 func (c Catalog) DaysBeforeRestore(now time.Time) map[string]bool {
 	var before []Entry
 	if i := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.UndoOf != "" && now.Sub(e.Time) < undoAge }); i >= 0 {
-		before = slices.DeleteFunc(slices.Clone(c.Taken), func(e Entry) bool { return !e.Time.Before(c.Taken[i].Time.Truncate(day)) })
+		before = without(c.Taken, func(e Entry) bool { return !e.Time.Before(c.Taken[i].Time.Truncate(day)) })
 	}
 	return keptByAge(before, v1alpha1.KeepPolicy{Daily: MaxListed})
 }

@@ -71,7 +71,7 @@ func (c Catalog) FitStatus(policy Policy, now time.Time) (_ Catalog, unlisted []
 			}
 		}
 	}
-	c.Taken = slices.DeleteFunc(c.Taken, func(e Entry) bool { return omitted[e.Name] })
+	c.Taken = without(c.Taken, func(e Entry) bool { return omitted[e.Name] })
 	return c, unlisted
 }
 

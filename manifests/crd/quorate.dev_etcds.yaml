@@ -1682,7 +1682,7 @@ spec:
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
                   joined the existing cluster as a voting member. ClusterShared, Paused,
                   VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-                  DataOutdated, Reconciling and Stalled are present only while True.
+                  DataOutdated, Reconciling and Stalled are absent instead of False.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -69,14 +69,18 @@ func (o *Objects) add(list *[]store.Info, object store.Info) {
 
 // ListObjects is the only function that lists the objects named etcd-*. It reads none of them.
 func ListObjects(ctx context.Context, s store.Store) (all Objects, _ error) {
-	listed := 0
+	listed, limit, previous := 0, maxListed, ""
 	for object, err := range s.List(ctx, "etcd-") {
 		if err != nil {
 			return Objects{}, err
 		}
 		listed++
-		if listed > maxListed {
-			return Objects{}, fmt.Errorf("list objects: %w: the listing has more than %d objects", store.ErrSettings, maxListed)
+		if object.Name <= previous { // Only a sorted listing shrinks when its oldest objects are omitted.
+			limit = maxObjects
+		}
+		previous = object.Name
+		if listed > limit {
+			return Objects{}, fmt.Errorf("list objects: %w: the listing has more than %d objects", store.ErrSettings, limit)
 		}
 		_, isSnapshot := snapshot.ParseName(object.Name)
 		_, isMeta := snapshot.OfMeta(object.Name)

@@ -91,3 +91,10 @@ func TestFullInventoryStillRefusesLateUnsignedMetadata(t *testing.T) {
 	}
 	wantNewestPairs(t, read(read(1<<20).Weight/2).Objects, snapshots) // The only signed snapshot is among the omitted ones.
 }
+
+func TestListingThatRepeatsItselfEndsEarly(t *testing.T) {
+	names := slices.Repeat([]string{numberedSnapshot(0)}, maxObjects+1)
+	if got, err := ListObjects(t.Context(), listedStore{names: names}); !errors.Is(err, store.ErrSettings) {
+		t.Errorf("got %d objects and the error %v", len(got.Snapshots), err)
+	}
+}
