@@ -101,7 +101,8 @@ func TestForgedMetadata(t *testing.T) {
 	for hour := range hours {
 		at := start.Add(time.Duration(hour-hours) * time.Hour)
 		m := snapshot.Meta{
-			Name: snapshot.SnapshotName(at), Time: at, Namespace: of.Namespace, Cluster: of.Cluster, TalosClusterID: of.TalosClusterID, Revision: int64(1000 + hour), Keys: 12,
+			Name: snapshot.SnapshotName(at), Time: at, Namespace: of.Namespace, Cluster: of.Cluster, TalosClusterID: of.TalosClusterID,
+			Revision: int64(1000 + hour), Keys: 12,
 			Size: 5000, PlainSize: 4128, Sum: "sha256:1", PlainSum: "sha256:2", Verified: &snapshot.Verified{Keys: 12, At: at}, Quorum: &snapshot.Quorum{Answered: true},
 		}
 		data, err := m.Sign(reader.Key)

@@ -34,7 +34,9 @@ func (c Catalog) IsMerged(r changes.Parts) bool {
 // isPart reports whether a snapshot only serves a safety snapshot. status.snapshots omits it, or the data that
 // a restore is meant to replace would become the default of the next attempt, or be taken for the whole undo.
 func (c Catalog) isPart(e Entry) bool {
-	return e.Kind() == snapshot.KindFirstPart || slices.ContainsFunc(c.Records, func(r changes.Parts) bool { return r.Base.Name == e.Name && r.UndoOf == e.UndoOf })
+	return e.Kind() == snapshot.KindFirstPart || slices.ContainsFunc(c.Records, func(r changes.Parts) bool {
+		return r.Base.Name == e.Name && r.UndoOf == e.UndoOf
+	})
 }
 
 // SpentPart is a first part whose data, up to a revision, a later snapshot has.
@@ -91,7 +93,9 @@ func endsIn(segments []changes.Segment, revision int64, at time.Time) bool {
 
 // WithoutSafetyRanges removes the ranges that a backup without spec.continuous records only for a safety snapshot,
 // because the merge deletes their segments.
-func (c Catalog) WithoutSafetyRanges(ranges []changes.Range, all []changes.Segment, status *v1alpha1.TalosEtcdBackupStatus) []changes.Range {
+func (c Catalog) WithoutSafetyRanges(
+	ranges []changes.Range, all []changes.Segment, status *v1alpha1.TalosEtcdBackupStatus,
+) []changes.Range {
 	if s := status.Safety; s != nil { // The recording begins before its first part exists.
 		listedUntil := changes.RecordedOf(status.Continuous).Until
 		ranges = slices.DeleteFunc(ranges, func(r changes.Range) bool { return !r.From.Before(s.Requested.Time) && r.From.After(listedUntil) })

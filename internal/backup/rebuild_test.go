@@ -14,7 +14,8 @@ func rebuildHour(hour int) time.Time { return time.Date(2030, 1, 2, hour, 0, 0, 
 func snapshotOfEtcd(uid string, hour int) snapshot.Meta {
 	at := rebuildHour(hour)
 	return snapshot.Meta{
-		Name: snapshot.SnapshotName(at), Time: at, Namespace: "shop", Cluster: "main", EtcdUID: uid, EtcdClusterID: uid, Revision: int64(10 * hour),
+		Name: snapshot.SnapshotName(at), Time: at, Namespace: "shop", Cluster: "main", EtcdUID: uid, EtcdClusterID: uid,
+		Revision: int64(10 * hour),
 	}
 }
 

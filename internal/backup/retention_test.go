@@ -68,7 +68,8 @@ func TestRetentionOverAYear(t *testing.T) {
 }
 
 func simulateRetention(t *testing.T, random *rand.Rand) {
-	spec := Policy{Retention: 1 + random.Int32N(10), Keep: v1alpha1.KeepPolicy{Daily: random.Int32N(10), Weekly: random.Int32N(6), Monthly: random.Int32N(13)}}
+	spec := Policy{Retention: 1 + random.Int32N(10),
+		Keep: v1alpha1.KeepPolicy{Daily: random.Int32N(10), Weekly: random.Int32N(6), Monthly: random.Int32N(13)}}
 	model := retentionModel{[4]map[string]time.Time{{}, {}, {}, {}}, [4]int32{spec.Retention, spec.Keep.Daily, spec.Keep.Weekly, spec.Keep.Monthly}}
 	schedule := []time.Duration{6 * time.Hour, 12 * time.Hour, day}[random.IntN(3)]
 	var c Catalog

@@ -30,7 +30,8 @@ func (c *summary) reportAlterations() {
 	if len(c.out.Vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
 		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, vanishedText(c.out.Vanished, c.out.Remaining))
-	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil && c.clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
+	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil &&
+		c.clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished)
 	}
 }

@@ -59,7 +59,10 @@ func (c *etcdSubject) open(ctx context.Context) (s store.Store, keys backup.Keys
 func (c *etcdSubject) CheckAvailable(context.Context) error {
 	isInTransition := c.observeTransition(c.etcd)
 	if c.etcd == nil {
-		return engine.Problem{Reason: v1alpha1.ReasonClusterNotFound, Text: fmt.Sprintf("Etcd %s does not exist. Create it, or delete this backup.", c.object.Spec.EtcdRef.Name), Stalls: true}
+		return engine.Problem{
+			Reason: v1alpha1.ReasonClusterNotFound, Stalls: true,
+			Text: fmt.Sprintf("Etcd %s does not exist. Create it, or delete this backup.", c.object.Spec.EtcdRef.Name),
+		}
 	}
 	t := unavailable(c.etcd)
 	if t.Reason == "" {
@@ -78,13 +81,19 @@ func unavailable(e *v1alpha1.Etcd) engine.Problem {
 	ready := cmp.Or(meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady), &metav1.Condition{})
 	switch s := e.Status; {
 	case s.Recovery != nil && s.Recovery.Step != v1alpha1.RecoveryRejoining:
-		return engine.Problem{Reason: v1alpha1.ReasonRestoreInProgress, Text: "The Etcd is being restored. No snapshots are taken or deleted until it is running again."}
+		return engine.Problem{
+			Reason: v1alpha1.ReasonRestoreInProgress,
+			Text:   "The Etcd is being restored. No snapshots are taken or deleted until it is running again.",
+		}
 	case s.ClusterID != "" && s.Replicas > 0 && len(s.Members) > 0:
 		return engine.Problem{}
 	case s.Recovery != nil || ready.Reason == v1alpha1.ReasonHibernated || ready.Reason == v1alpha1.ReasonRestoreInProgress:
 		return engine.Problem{Reason: v1alpha1.ReasonHibernated, Text: "The Etcd is not running. Snapshots resume when it starts."}
 	}
-	return engine.Problem{Reason: v1alpha1.ReasonEtcdNotRunning, Text: fmt.Sprintf("No snapshots are taken, because Etcd %s is not running. Check its Ready condition.", e.Name)}
+	return engine.Problem{
+		Reason: v1alpha1.ReasonEtcdNotRunning,
+		Text:   fmt.Sprintf("No snapshots are taken, because Etcd %s is not running. Check its Ready condition.", e.Name),
+	}
 }
 
 // Request implements engine.Operator.
@@ -104,7 +113,8 @@ func (c *etcdSubject) SafetyRequest(ctx context.Context) (*v1alpha1.SnapshotRequ
 	if c.Request() == nil || !c.Request().InParts {
 		return nil, nil
 	}
-	op, err := cycle.Get[v1alpha1.EtcdOperation](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.Request().UndoOf})
+	op, err := cycle.Get[v1alpha1.EtcdOperation](ctx, c.reconciler.Live,
+		client.ObjectKey{Namespace: c.object.Namespace, Name: c.Request().UndoOf})
 	if op == nil || op.Ended() || op.Spec.Restore == nil || op.Spec.Restore.BackupRef.Name != c.object.Name {
 		return nil, err
 	}
@@ -247,7 +257,8 @@ func (c *etcdSubject) Cluster() (engine.Cluster, bool) {
 func (c *etcdSubject) IsTargeted(ctx context.Context) (bool, error) {
 	var operations v1alpha1.EtcdOperationList
 	var etcds v1alpha1.EtcdList
-	if err := cmp.Or(c.reconciler.Live.List(ctx, &operations, client.InNamespace(c.object.Namespace)), c.reconciler.Client.List(ctx, &etcds, client.InNamespace(c.object.Namespace))); err != nil {
+	if err := cmp.Or(c.reconciler.Live.List(ctx, &operations, client.InNamespace(c.object.Namespace)),
+		c.reconciler.Client.List(ctx, &etcds, client.InNamespace(c.object.Namespace))); err != nil {
 		return false, fmt.Errorf("list the restores: %w", err)
 	}
 	ours := c.object.Spec.ObjectStore

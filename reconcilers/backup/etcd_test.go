@@ -51,7 +51,8 @@ func TestSnapshotsDuringADispute(t *testing.T) {
 		}
 		catalog := &backup.Catalog{Taken: []backup.Entry{{Meta: taken}, {Meta: snapshot.Meta{Name: "old"}}}}
 		pinned, err := c.Pinned(t.Context(), catalog)
-		if listed := catalog.StatusSnapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed || listed[1].DataDisputed {
+		if listed := catalog.StatusSnapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed ||
+			listed[1].DataDisputed {
 			t.Errorf("disputed: %t: pinned %v, listed %+v: %v", disputed, pinned, listed, err)
 		}
 	}

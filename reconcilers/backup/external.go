@@ -156,11 +156,13 @@ func (r *Reconciler) track(ctx context.Context, request reconcile.Request) (reco
 }
 
 func (r *Reconciler) setupExternal(m ctrl.Manager, edited builder.Predicates) error {
-	b := ctrl.NewControllerManagedBy(m).Named(trackerController).For(&v1alpha1.ExternalEtcdBackup{}, edited).WatchesRawSource(r.backups.source(trackerController))
+	b := ctrl.NewControllerManagedBy(m).Named(trackerController).For(&v1alpha1.ExternalEtcdBackup{}, edited).
+		WatchesRawSource(r.backups.source(trackerController))
 	if err := trackerWorkers.Complete(b, reconcile.Func(r.track), "the members of external clusters"); err != nil {
 		return err
 	}
-	b = ctrl.NewControllerManagedBy(m).Named(externalKind).For(&v1alpha1.ExternalEtcdBackup{}, edited).WatchesRawSource(r.backups.source(externalKind))
+	b = ctrl.NewControllerManagedBy(m).Named(externalKind).For(&v1alpha1.ExternalEtcdBackup{}, edited).
+		WatchesRawSource(r.backups.source(externalKind))
 	return workers.Complete(b, reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 		return r.reconcile(ctx, request, &v1alpha1.ExternalEtcdBackup{})
 	}), "ExternalEtcdBackups")

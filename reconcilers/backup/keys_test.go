@@ -29,7 +29,8 @@ func TestKeyRestoresPinTheirSnapshots(t *testing.T) {
 	w.r.Live = api.Build()
 	c := w.r.newHost(&v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: hourly.Name}}, &backupState{}).subject.(*etcdSubject)
 	c.etcd = &v1alpha1.Etcd{}
-	if pinned, err := c.Pinned(t.Context(), &backup.Catalog{}); err != nil || !maps.Equal(pinned, map[string]bool{"named": true, "base": true}) {
+	if pinned, err := c.Pinned(t.Context(), &backup.Catalog{}); err != nil ||
+		!maps.Equal(pinned, map[string]bool{"named": true, "base": true}) {
 		t.Errorf("pinned %v: %v", pinned, err)
 	}
 }

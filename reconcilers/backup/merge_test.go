@@ -90,9 +90,10 @@ func TestTalosPartsAreMergedWithoutAStatus(t *testing.T) {
 		// This is what the restore's job does.
 		w.mark()
 		w.write(2 * time.Second)
-		running, err := recorder.Start(recorder.Config{Archive: repository.Archive, Base: &base, Interval: time.Minute, Sources: func(context.Context) ([]recorder.Source, error) {
-			return []recorder.Source{w.r.member("cp-1", etcd.Options{})}, nil
-		}})
+		running, err := recorder.Start(recorder.Config{Archive: repository.Archive, Base: &base, Interval: time.Minute,
+			Sources: func(context.Context) ([]recorder.Source, error) {
+				return []recorder.Source{w.r.member("cp-1", etcd.Options{})}, nil
+			}})
 		must(w.t, err)
 		record, err := (&recorder.Saving{Recorder: running, Base: base}).Finish(ctx, recorder.Stop{Revision: w.revision, UndoOf: "restore", Time: time.Now()})
 		running.Close()

@@ -149,7 +149,8 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		return fmt.Errorf("set up the recordings: %w", err)
 	}
 	if !r.WithoutTalos {
-		b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited).WatchesRawSource(r.backups.source(talosKind))
+		b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited).
+			WatchesRawSource(r.backups.source(talosKind))
 		if err := workers.Complete(b, r, "TalosEtcdBackups"); err != nil {
 			return err
 		}

@@ -20,7 +20,10 @@ func (c *summary) reportRetention() {
 		conflict := rule.Conflict(spec, c.backup.GetCreationTimestamp().Time, len(seen.Taken)+len(seen.NotTaken)+len(seen.Concurrent))
 		failure = engine.Problem{Reason: v1alpha1.ReasonLifecycleRule, Text: cmp.Or(conflict, rule.Overdue(seen.Taken, c.clock.Now()))}
 		if seen.RecordsErr != nil { // Without a rule, the pruning fails with it.
-			failure = engine.Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Safety snapshots cannot be merged: " + conditions.Sentence(seen.RecordsErr)}
+			failure = engine.Problem{
+				Reason: v1alpha1.ReasonStoreUnusable,
+				Text:   "Safety snapshots cannot be merged: " + conditions.Sentence(seen.RecordsErr),
+			}
 		}
 	}
 	if catalog := c.out.Catalog; failure.Text == "" && catalog != nil && catalog.OmittedBefore != "" {
@@ -47,5 +50,6 @@ func expiringText(l backup.Lifecycle, expiring []v1alpha1.Snapshot) string {
 		names = append(names, s.Name)
 	}
 	return fmt.Sprintf("From %s on, the bucket's lifecycle rule deletes %s, which no newer snapshot replaces. "+
-		"If you need that data, copy the backup's prefix to a place that the rule does not cover.", conditions.Time(l.Expiry(expiring[0].Time.Time)), some(names))
+		"If you need that data, copy the backup's prefix to a place that the rule does not cover.",
+		conditions.Time(l.Expiry(expiring[0].Time.Time)), some(names))
 }

@@ -47,7 +47,8 @@ func (c *summary) setReady() {
 	switch ready := c.Condition(v1alpha1.ConditionReady); {
 	case c.out.Problem != nil && c.out.Problem.Reason == v1alpha1.ReasonEtcdNotRunning && len(c.out.Catalog.Taken) == 0: // Both may be new.
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, c.out.Problem.Text)
-	case c.out.Problem != nil && (c.out.Problem.IsOverdue || c.out.Problem.Reason != v1alpha1.ReasonRestoreInProgress && c.out.Problem.Reason != v1alpha1.ReasonHibernated):
+	case c.out.Problem != nil && (c.out.Problem.IsOverdue ||
+		c.out.Problem.Reason != v1alpha1.ReasonRestoreInProgress && c.out.Problem.Reason != v1alpha1.ReasonHibernated):
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.out.Problem.Reason, c.out.Problem.Text)
 	case !c.out.RetryAt.IsZero() && ready != nil && ready.Status == is:
 		// The condition keeps the cause until the next attempt.
@@ -58,7 +59,8 @@ func (c *summary) setReady() {
 		}
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	default:
-		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.out.EarlierEtcds, c.out.Catalog.Taken[0].Meta))
+		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved,
+			c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.out.EarlierEtcds, c.out.Catalog.Taken[0].Meta))
 	}
 }
 
@@ -68,16 +70,19 @@ func (c *summary) newest() string {
 		e = &c.out.Catalog.Taken[0]
 	}
 	if e.InParts && c.Condition(v1alpha1.ConditionMergeFailed) != nil {
-		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; its two parts are not merged, see the condition MergeFailed.", len(c.out.Catalog.Listed()), e.Name, e.Revision)
+		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; "+
+			"its two parts are not merged, see the condition MergeFailed.", len(c.out.Catalog.Listed()), e.Name, e.Revision)
 	}
 	if e.InParts {
-		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; it is verified, and its two parts are merged after the restore.", len(c.out.Catalog.Listed()), e.Name, e.Revision)
+		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; "+
+			"it is verified, and its two parts are merged after the restore.", len(c.out.Catalog.Listed()), e.Name, e.Revision)
 	}
 	var members []string
 	for _, m := range e.Members {
 		members = append(members, m.Name)
 	}
-	text := fmt.Sprintf("Snapshots: %d. The latest, %s, has %d keys at revision %d and members %s", len(c.out.Catalog.Listed()), e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
+	text := fmt.Sprintf("Snapshots: %d. The latest, %s, has %d keys at revision %d and members %s", len(c.out.Catalog.Listed()),
+		e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
 	if e.Verified == nil {
 		return text + "; it has not been verified."
 	}

@@ -111,7 +111,9 @@ func (c *storeChecker) withdrawResult() {
 
 // mayCheck is false while the store fails anyway, and during a restore.
 func (c *storeChecker) mayCheck() bool {
-	return c.out.Problem == nil || !slices.Contains([]string{v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable}, c.out.Problem.Reason)
+	return c.out.Problem == nil ||
+		!slices.Contains([]string{v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable},
+			c.out.Problem.Reason)
 }
 
 // lastCheck returns the zero value unless this store was checked. The status outlasts a restart of the manager.
@@ -178,5 +180,6 @@ func unchecked(what string, err error) metav1.Condition {
 	if errors.Is(err, store.ErrUnreachable) {
 		reason = v1alpha1.ReasonStoreUnreachable
 	}
-	return metav1.Condition{Status: metav1.ConditionUnknown, Reason: reason, Message: fmt.Sprintf("Cannot check the %s that a restore needs: %s", what, engine.CauseOf(err))}
+	return metav1.Condition{Status: metav1.ConditionUnknown, Reason: reason,
+		Message: fmt.Sprintf("Cannot check the %s that a restore needs: %s", what, engine.CauseOf(err))}
 }

@@ -229,6 +229,7 @@ func (c *talosSubject) IsTargeted(ctx context.Context) (bool, error) {
 	}
 	return slices.ContainsFunc(all.Items, func(op v1alpha1.TalosOperation) bool {
 		r := op.Spec.EtcdRestore
-		return r != nil && r.Target != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted && c.reconciler.Clock.Since(op.CreationTimestamp.Time) < targetAge
+		return r != nil && r.Target != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted &&
+			c.reconciler.Clock.Since(op.CreationTimestamp.Time) < targetAge
 	}), nil
 }

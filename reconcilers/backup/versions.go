@@ -74,7 +74,8 @@ func (c *etcdSubject) report(f frame, catalog *backup.Catalog) {
 		}
 	}
 	if len(descriptions) > 0 {
-		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, strings.Join(descriptions, " After a version was overwritten: "))
+		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed,
+			strings.Join(descriptions, " After a version was overwritten: "))
 	} else {
 		f.RemoveConditions(v1alpha1.ConditionVersionsSaved)
 	}

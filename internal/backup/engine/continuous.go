@@ -112,7 +112,10 @@ func (c *continuous) record(ctx context.Context) error {
 	switch {
 	case !c.wantsRecorder():
 	case cluster.IsDisputed:
-		c.hold(ctx, Problem{Reason: v1alpha1.ReasonRecordingHeld, Text: "Changes are not recorded while the members have different data. The Etcd's status says how to choose the data to keep."})
+		c.hold(ctx, Problem{
+			Reason: v1alpha1.ReasonRecordingHeld,
+			Text:   "Changes are not recorded while the members have different data. The Etcd's status says how to choose the data to keep.",
+		})
 	default:
 		held := c.startRecorder(ctx, cluster)
 		r.locked(func() {
@@ -143,10 +146,16 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 	}
 	x := c.list(ctx, recorder.State{}, false)
 	if x == nil {
-		return Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Cannot list the recorded changes: " + conditions.Sentence(c.listErr) + " " + Retrying}
+		return Problem{
+			Reason: v1alpha1.ReasonStoreUnusable,
+			Text:   "Cannot list the recorded changes: " + conditions.Sentence(c.listErr) + " " + Retrying,
+		}
 	}
 	if c.unclosed != nil {
-		return Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Cannot store the end of the previous recording: " + conditions.Sentence(c.unclosed) + " " + Retrying}
+		return Problem{
+			Reason: v1alpha1.ReasonStoreUnusable,
+			Text:   "Cannot store the end of the previous recording: " + conditions.Sentence(c.unclosed) + " " + Retrying,
+		}
 	}
 	config.NotBefore = x.End()
 	// A chain that ended in a dispute may have come from a member with wrong data.
@@ -174,7 +183,8 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 	})
 	// The manager that found the gap may have stopped before its event and its metric reached anybody.
 	if tail.FollowsGap && tail.Base == nil && c.settings.Continuous != nil {
-		c.listener.ReportGaps(v1alpha1.EventRecordingGap, "Record", 1, "The recording has a gap from before its restart. Quorate records from a new snapshot.")
+		c.listener.ReportGaps(v1alpha1.EventRecordingGap, "Record", 1,
+			"The recording has a gap from before its restart. Quorate records from a new snapshot.")
 	}
 	return Problem{}
 }
@@ -315,7 +325,8 @@ func (c *continuous) holdRecording(ctx context.Context) error {
 		return nil
 	}
 	_, exists := c.source.Cluster()
-	isOutage := slices.Contains([]string{v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable, v1alpha1.ReasonClusterUnavailable}, c.out.Problem.Reason)
+	isOutage := slices.Contains([]string{v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable,
+		v1alpha1.ReasonClusterUnavailable}, c.out.Problem.Reason)
 	if c.observed && exists && isOutage && r.current() != nil {
 		return nil
 	}

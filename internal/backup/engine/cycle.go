@@ -73,7 +73,8 @@ func (e *Engine) newCycle(in *Input) *cycle {
 	}
 	c.merger = &merger{
 		env: env, settings: settings, source: in.Source, operator: operator, memory: &e.memory, out: c.out,
-		status: in.Status, saved: in.Saved, contents: c.contents, continuous: c.continuous, safety: c.safety, report: c.report, untilNewWork: c.untilNewWork,
+		status: in.Status, saved: in.Saved, contents: c.contents, continuous: c.continuous, safety: c.safety, report: c.report,
+		untilNewWork: c.untilNewWork,
 	}
 	c.pruner = &pruner{
 		host: in.Host, env: env, settings: settings, source: in.Source, operator: operator, memory: &e.memory, out: c.out,

@@ -49,7 +49,10 @@ func (o *Outcome) diagnoseStore(action string, err error) (Problem, bool) {
 			continue
 		}
 		o.env.Log.Info("cannot use the object store", "store", o.store, "error", conditions.Cut(dial.Detail(err), MaxLogged))
-		return Problem{Reason: f.reason, Text: fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), o.store, CauseOf(err), f.remedy, Retrying), Stalls: f.stalls}, true
+		return Problem{
+			Reason: f.reason, Stalls: f.stalls,
+			Text: fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), o.store, CauseOf(err), f.remedy, Retrying),
+		}, true
 	}
 	return Problem{}, false
 }

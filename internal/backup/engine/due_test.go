@@ -33,15 +33,18 @@ func TestNextSnapshot(t *testing.T) {
 		demands demands
 		want    dueSnapshot
 	}{
-		"nothing":                     {demands{scheduled: soon}, dueSnapshot{}},
-		"the schedule serves a base":  {demands{scheduled: now, base: baseMissing, baseAt: soon}, dueSnapshot{why: "it is scheduled"}},
-		"a request that has failed":   {demands{request: "1", retries: requestedRetries{tried: "1"}, failures: Backoff{1, now}}, dueSnapshot{why: "it was requested", request: "1", notBefore: soon}},
-		"a base":                      {demands{scheduled: soon, base: usersChanged, baseAt: soon}, dueSnapshot{kind: snapshot.KindRecordingBase, why: "users or roles have changed", notBefore: soon}},
-		"a base after an answer":      {demands{scheduled: soon, base: usersChanged, etcd: &v1alpha1.SnapshotRequest{}, isEtcdAnswered: true}, dueSnapshot{kind: snapshot.KindRecordingBase, why: "users or roles have changed"}},
-		"no base during a restore":    {demands{scheduled: soon, base: baseMissing, etcd: inParts}, dueSnapshot{}},
-		"the Etcd's own second":       {demands{scheduled: soon, etcd: &v1alpha1.SnapshotRequest{Since: metav1.NewTime(now)}}, dueSnapshot{}},
-		"the Etcd skips a pause":      {demands{etcd: whole, failures: Backoff{1, whole.Since.Time}}, dueSnapshot{kind: snapshot.KindSafety, why: "the Etcd waits for it", restore: "rewind"}},
-		"but only once":               {demands{etcd: whole, failures: Backoff{1, now}}, dueSnapshot{kind: snapshot.KindSafety, why: "the Etcd waits for it", restore: "rewind", notBefore: soon}},
+		"nothing":                    {demands{scheduled: soon}, dueSnapshot{}},
+		"the schedule serves a base": {demands{scheduled: now, base: baseMissing, baseAt: soon}, dueSnapshot{why: "it is scheduled"}},
+		"a request that has failed": {demands{request: "1", retries: requestedRetries{tried: "1"}, failures: Backoff{1, now}},
+			dueSnapshot{why: "it was requested", request: "1", notBefore: soon}},
+		"a base":                   {demands{scheduled: soon, base: usersChanged, baseAt: soon}, dueSnapshot{kind: snapshot.KindRecordingBase, why: "users or roles have changed", notBefore: soon}},
+		"a base after an answer":   {demands{scheduled: soon, base: usersChanged, etcd: &v1alpha1.SnapshotRequest{}, isEtcdAnswered: true}, dueSnapshot{kind: snapshot.KindRecordingBase, why: "users or roles have changed"}},
+		"no base during a restore": {demands{scheduled: soon, base: baseMissing, etcd: inParts}, dueSnapshot{}},
+		"the Etcd's own second":    {demands{scheduled: soon, etcd: &v1alpha1.SnapshotRequest{Since: metav1.NewTime(now)}}, dueSnapshot{}},
+		"the Etcd skips a pause": {demands{etcd: whole, failures: Backoff{1, whole.Since.Time}},
+			dueSnapshot{kind: snapshot.KindSafety, why: "the Etcd waits for it", restore: "rewind"}},
+		"but only once": {demands{etcd: whole, failures: Backoff{1, now}},
+			dueSnapshot{kind: snapshot.KindSafety, why: "the Etcd waits for it", restore: "rewind", notBefore: soon}},
 		"a first part answers nobody": {demands{request: "1", etcd: inParts, firstPart: firstPartDue}, dueSnapshot{kind: snapshot.KindFirstPart, why: "a restore waits for it", restore: "rewind"}},
 		"others wait for the parts":   {demands{request: "1", etcd: inParts, firstPart: firstPartNotDue}, dueSnapshot{}},
 	} {
@@ -126,7 +129,8 @@ func TestNeedsSnapshot(t *testing.T) {
 func TestSnapshotsForARecordingAreLimited(t *testing.T) {
 	var c backup.Catalog
 	take := func(at time.Time, forRecording bool) {
-		c.Add(backup.Entry{Meta: snapshot.Meta{Name: snapshot.SnapshotName(at), Time: at, ForRecording: forRecording, Verified: &snapshot.Verified{}}})
+		c.Add(backup.Entry{Meta: snapshot.Meta{Name: snapshot.SnapshotName(at), Time: at, ForRecording: forRecording,
+			Verified: &snapshot.Verified{}}})
 	}
 	take(start.Add(-time.Hour), false)
 	now := start
@@ -136,7 +140,9 @@ func TestSnapshotsForARecordingAreLimited(t *testing.T) {
 	if second, last := c.Taken[247].Time.Sub(start), now.Sub(c.Taken[1].Time); second != firstBasePause || last != lastBasePause {
 		t.Errorf("the pauses grow from %v to %v", second, last)
 	}
-	if slices.ContainsFunc(c.PlanPrune(backup.Policy{Retention: 1}, backup.Holds{}, now).Snapshots, func(e backup.Entry) bool { return !e.ForRecording }) {
+	if slices.ContainsFunc(c.PlanPrune(backup.Policy{Retention: 1}, backup.Holds{}, now).Snapshots, func(e backup.Entry) bool {
+		return !e.ForRecording
+	}) {
 		t.Error("the scheduled snapshot is pushed out")
 	}
 	spec := backup.Policy{Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: 1000 * time.Hour}}}

@@ -244,6 +244,7 @@ func (c *pruner) sweep(ctx context.Context) {
 		return
 	}
 	if err := s.Sweep(ctx, c.env.Clock.Now().Add(-backup.LeftoverAge)); err != nil {
-		c.env.Log.Error(err, "could not remove incomplete uploads, which use space in the bucket; the credentials may need s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
+		c.env.Log.Error(err, "could not remove incomplete uploads, which use space in the bucket; "+
+			"the credentials may need s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
 	}
 }

@@ -160,8 +160,9 @@ func (r recordingState) diagnose(now time.Time) Problem {
 	case mayHaveStopped && r.WatchError != nil:
 		return diagnoseWatch(r.WatchError)
 	case isAhead:
-		return Problem{Reason: listed.ReasonClockSetBack, Text: "The manager's clock was set back. Changes are recorded, and can be restored by revision or as the latest state, " +
-			"but not by time until " + conditions.Time(r.Stored.Until) + ". Check the clocks of the manager's nodes."}
+		return Problem{Reason: listed.ReasonClockSetBack,
+			Text: "The manager's clock was set back. Changes are recorded, and can be restored by revision or as the latest state, " +
+				"but not by time until " + conditions.Time(r.Stored.Until) + ". Check the clocks of the manager's nodes."}
 	case isLate:
 		return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "The recording is waiting for etcd or for the object store. " + Retrying}
 	case !r.isSurveyed() || r.survey.base == nil:
@@ -188,7 +189,8 @@ func timeToStart(before *metav1.Condition, interval time.Duration) time.Duration
 	switch before.Reason {
 	case v1alpha1.ReasonRecording:
 		return allowedLag
-	case v1alpha1.ReasonHibernated, v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonEtcdNotRunning, v1alpha1.ReasonClusterNotFound, ReasonStarting:
+	case v1alpha1.ReasonHibernated, v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonEtcdNotRunning, v1alpha1.ReasonClusterNotFound,
+		ReasonStarting:
 		return allowedLag + ClusterStart
 	}
 	return 0
@@ -196,7 +198,10 @@ func timeToStart(before *metav1.Condition, interval time.Duration) time.Duration
 
 func (r recordingState) awaitingSnapshot(text string, now time.Time) Problem {
 	if r.snapshotFailed {
-		return Problem{Reason: v1alpha1.ReasonAwaitingSnapshot, Text: text + " The last attempt failed; the condition Ready says why. " + Retrying}
+		return Problem{
+			Reason: v1alpha1.ReasonAwaitingSnapshot,
+			Text:   text + " The last attempt failed; the condition Ready says why. " + Retrying,
+		}
 	}
 	if r.baseAt.After(now) {
 		text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
@@ -213,10 +218,13 @@ func diagnoseWatch(err error) Problem {
 		return Problem{Reason: v1alpha1.ReasonRecordingLimit, Text: "Changes are not recorded: " + conditions.Sentence(err) +
 			" Check the object stores of this namespace's backups, and the manager's disk."}
 	case login.IsDenied(err):
-		return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "etcd denies the manager access, so authentication was enabled or changed outside Quorate. " +
-			"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. Undo that change, update an ExternalEtcdBackup's credentials, or let an Etcd's spec.etcd.auth manage authentication. " + Retrying}
+		return Problem{Reason: v1alpha1.ReasonWatchFailed,
+			Text: "etcd denies the manager access, so authentication was enabled or changed outside Quorate. " +
+				"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. " +
+				"Undo that change, update an ExternalEtcdBackup's credentials, or let an Etcd's spec.etcd.auth manage authentication. " + Retrying}
 	}
-	return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "No member sends its changes: " + conditions.Cut(conditions.Sentence(err), MaxLogged) +
+	return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "No member sends its changes: " +
+		conditions.Cut(conditions.Sentence(err), MaxLogged) +
 		" Check that the cluster has a quorum, and that the manager can reach etcd's client port. " + Retrying}
 }
 

@@ -105,7 +105,9 @@ func (c *safety) prepareFirstPart(ctx context.Context) error {
 	c.out.AgainWithin(ProblemRetry) // The end of the operation starts no cycle.
 	c.firstPart = firstPartNotDue
 	if status == nil {
-		isListed := slices.ContainsFunc(c.contents.catalog.StatusSnapshots(), func(s v1alpha1.Snapshot) bool { return !s.Time.Before(&request.Since) })
+		isListed := slices.ContainsFunc(c.contents.catalog.StatusSnapshots(), func(s v1alpha1.Snapshot) bool {
+			return !s.Time.Before(&request.Since)
+		})
 		if !isListed {
 			c.firstPart = partsUnsupported
 		}

@@ -42,7 +42,10 @@ func (c *taker) decide(context.Context) error {
 	now := c.env.Clock.Now()
 	scheduled, err := snapshot.Due(c.settings.Schedule, backup.Later(c.contents.catalog.LastScheduled(now), c.settings.Created))
 	if err != nil {
-		return c.out.stop(Problem{Reason: v1alpha1.ReasonScheduleUnusable, Text: conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.", Stalls: true})
+		return c.out.stop(Problem{
+			Reason: v1alpha1.ReasonScheduleUnusable, Stalls: true,
+			Text: conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.",
+		})
 	}
 	c.out.NextScheduled = scheduled
 	cluster, _ := c.source.Cluster()
@@ -106,7 +109,11 @@ func (c *taker) snapshot(ctx context.Context) error {
 	}
 	if now := c.env.Clock.Now(); c.contents.catalog.HasName(snapshot.SnapshotName(now)) {
 		if c.contents.catalog.IsCrowded(now) {
-			return c.out.stop(Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: "Cannot take a snapshot: every snapshot name for the next minute is taken by an object that Quorate did not write. Delete these objects from the store.", Stalls: true})
+			return c.out.stop(Problem{
+				Reason: v1alpha1.ReasonStoreUnusable, Stalls: true,
+				Text: "Cannot take a snapshot: every snapshot name for the next minute is taken by an object that Quorate did not write. " +
+					"Delete these objects from the store.",
+			})
 		}
 		c.out.AwaitsFreeName = true
 		c.out.AgainWithin(Soonest) // A name has only the second.

@@ -57,11 +57,15 @@ func (c Source) CheckAvailable(context.Context) error {
 	case login.IsDenied(failure):
 		return engine.AccessDenied
 	case failure != nil:
-		remedy := " Check that etcd has a quorum, that the manager can reach spec.endpoints, and that the certificates are valid. " + engine.Retrying
+		remedy := " Check that etcd has a quorum, that the manager can reach spec.endpoints, and that the certificates are valid. " +
+			engine.Retrying
 		if errors.Is(failure, errReplaced) || errors.Is(failure, errTwoClusters) {
 			remedy = " Set spec.endpoints to the members of the cluster to back up."
 		}
-		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable, Text: "No member can be used: " + conditions.Cut(conditions.Sentence(failure), engine.MaxLogged) + remedy}
+		return engine.Problem{
+			Reason: v1alpha1.ReasonClusterUnavailable,
+			Text:   "No member can be used: " + conditions.Cut(conditions.Sentence(failure), engine.MaxLogged) + remedy,
+		}
 	case c.cluster.isCorrupt:
 		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable, Text: "etcd has the CORRUPT alarm, so a member's data may be wrong. " +
 			"No snapshots are taken or deleted until you have replaced that member and run etcdctl alarm disarm.", Stalls: true}
