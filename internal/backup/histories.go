@@ -36,12 +36,17 @@ func (v Viewpoint) matches(m *snapshot.Meta) bool {
 	return agree(m.EtcdUID, v.Source.EtcdUID) && agree(m.EtcdClusterID, v.Source.EtcdClusterID)
 }
 
-// periods leaves out what precedes a fall of the revision. A Talos cluster that starts empty returns to its first timeline.
+// periods leaves out what precedes a fall of the revision. A Talos cluster returns to an earlier timeline if it
+// starts empty, or if talosctl recovers it.
 func (c Catalog) periods(now time.Time) changes.Periods {
 	all, lowest := changes.Periods{}, map[changes.Timeline]int64{}
 	for _, e := range c.Taken {
 		t := changes.TimelineOf(&e.Meta)
-		if later, ok := lowest[t]; e.isAhead(now) || ok && e.Revision > later {
+		if e.isAhead(now) {
+			continue
+		}
+		if later, ok := lowest[t]; ok && e.Revision > later {
+			lowest[t] = -1 // All older snapshots precede the fall too.
 			continue
 		}
 		all.AddSnapshot(&e.Meta)

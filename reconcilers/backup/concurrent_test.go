@@ -100,7 +100,10 @@ func TestOwnLaterDataIsNotConcurrent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
+			w.revision = 1
 			w.after(30 * time.Minute)
+			w.revision = 100
+			w.after(time.Hour)
 			old := w.backup().Status
 			w.revision += snapshot.RevisionBump
 			w.after(time.Hour)

@@ -136,7 +136,7 @@ type Cluster struct {
 }
 
 // history changes when the cluster is restored or replaced.
-func (c Cluster) history() string { return fmt.Sprint(c.Source.EtcdUID, c.LastRestore) }
+func (c Cluster) history() string { return fmt.Sprint(c.Source, c.LastRestore) }
 
 func forbidsDeletions(s Source) bool {
 	cluster, _ := s.Cluster()

@@ -201,6 +201,9 @@ func (c *taker) saveResult(ctx context.Context, meta snapshot.Meta) error {
 // failSnapshot ends the cycle, so that nothing is pruned without a newer snapshot.
 func (c *taker) failSnapshot(err error) error {
 	if problem, ok := c.out.diagnose(err); ok {
+		if c.contents.catalog.AwaitsSnapshot && IsStoreFailure(err) {
+			problem.Text += " Nothing is pruned until a snapshot succeeds, so raise the quota of a bucket that is full."
+		}
 		return c.out.stop(problem)
 	}
 	if cluster, _ := c.source.Cluster(); cluster.IsExternal && login.IsDenied(err) {

@@ -11,7 +11,7 @@ import (
 // Each then looks like the other's predecessor or successor, except that their periods overlap.
 
 // Timeline identifies a cluster's history between two restores. A Talos cluster can keep its source through a restore,
-// but never the range of its revisions.
+// but a restore by Quorate changes the range of its revisions. Talos' own recovery does not.
 type Timeline struct {
 	source sourceID
 	epoch  int64
