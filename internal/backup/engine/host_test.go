@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -123,7 +124,7 @@ func (h *testHost) Repository() backup.Repository {
 }
 
 func (h *testHost) SaveStatus(context.Context) error {
-	h.engine.DescribeRecording(h.Status, h.Settings.Policy, h.Clock.Now())
+	_, _ = h.engine.DescribeRecording(h.Status, h.Settings.Policy, h.Clock.Now()) // Only the status is of interest.
 	h.Status.DeepCopyInto(h.Saved)
 	return nil
 }
@@ -132,7 +133,7 @@ func (h *testHost) Report(ctx context.Context, out *Outcome) error {
 	h.taken, h.isListComplete = out.Taken, out.Catalog != nil && out.Catalog.OmittedBefore == ""
 	h.problem = nil
 	if out.Problem != nil || out.DeletionFailure.Reason != "" {
-		h.problem = fmt.Errorf("the cycle has the problem %v, and the pruning %q", out.Problem, out.DeletionFailure)
+		h.problem = fmt.Errorf("the cycle or its pruning has failed: %w", *cmp.Or(out.Problem, &out.DeletionFailure))
 	}
 	return h.SaveStatus(ctx)
 }
