@@ -125,7 +125,7 @@ func (e Entry) isAhead(now time.Time) bool { return e.Time.After(now.Add(maxAhea
 // Newest returns the newest snapshot whose time is not in the future, or nil.
 func (c Catalog) Newest(now time.Time) *Entry {
 	if i := slices.IndexFunc(c.Taken, func(e Entry) bool { return !e.isAhead(now) && !c.isPart(e) }); i >= 0 {
-		return &c.Taken[i]
+		return new(c.Taken[i]) // Add moves the entries.
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -93,7 +92,7 @@ func TestFullCatalogStopsNoBackupAndIsPruned(t *testing.T) {
 	}
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
 	key := w.key()
-	for hours := range 500 {
+	for hours := range 600 {
 		at := start.Add(-time.Duration(hours) * time.Hour)
 		m := snapshot.Meta{
 			Name: snapshot.SnapshotName(at), Time: at, Namespace: "default", Cluster: "quay", Request: strings.Repeat("x", 58_000),
@@ -106,11 +105,14 @@ func TestFullCatalogStopsNoBackupAndIsPruned(t *testing.T) {
 	}
 	w.r.Log, w.broken["remove"] = logr.Discard(), store.ErrDenied
 	w.after(30 * time.Minute)
-	if listed := w.listed(); len(listed) == 0 || listed[0] != noon || len(listed) == backup.MaxListed || len(w.files()) != 2*501 {
+	if listed := w.listed(); len(listed) == 0 || listed[0] != noon || len(w.files()) != 2*601 {
 		t.Fatalf("%d snapshots are listed, and %d objects are stored", len(listed), len(w.files()))
 	}
 	clear(w.broken)
 	w.after(time.Minute)
+	if len(w.listed()) == 1 {
+		t.Fatal("the catalog was not full")
+	}
 	w.after(time.Second)
 	w.stores(noon, metaOf(noon))
 	w.is(v1alpha1.ConditionSnapshotsVanished, "", "", "")
