@@ -69,6 +69,8 @@ func (k *kind) changed(m maker, old map[string]any, subresource string) map[stri
 		return k.replaced(m, old)
 	case f < 0.15:
 		return m.changeMeta(old)
+	case f < 0.2 && old["metadata"].(map[string]any)["annotations"] != nil:
+		return withRelease(old)
 	}
 	out := old
 	focus := k.spec
@@ -85,6 +87,13 @@ func (k *kind) changed(m maker, old map[string]any, subresource string) map[stri
 	if m.chance(0.2) {
 		out = m.changeMeta(out)
 	}
+	return out
+}
+
+// withRelease releases an object from the restore that holds it. Random changes of the metadata rarely do that.
+func withRelease(held map[string]any) map[string]any {
+	out := runtime.DeepCopyJSON(held)
+	out["metadata"].(map[string]any)["annotations"].(map[string]any)["quorate.dev/release"] = epochs[0]
 	return out
 }
 
