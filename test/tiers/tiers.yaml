@@ -13,7 +13,7 @@
 #
 # Minutes are estimates for two cores of a 2.0 GHz Xeon. Correct them when a slice takes longer.
 
-minutes: {quick: 10, ci: 36}
+minutes: {quick: 8, ci: 26}
 
 packages:
   - path: test/suites/realnodes
