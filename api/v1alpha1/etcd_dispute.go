@@ -4,6 +4,7 @@ package v1alpha1
 const (
 	// ConditionDrainsBlocked means that an Etcd's PodDisruptionBudget allows no eviction, because a
 	// member may have the only good copy of the data.
+	// With ReasonClusterShared, the quorum of a shared cluster needs all available members of this Etcd.
 	ConditionDrainsBlocked = "DrainsBlocked"
 	// ConditionVersionsSaved means that an EtcdBackup has snapshots of the different versions of the
 	// data. The Etcd has a copy of the condition.

@@ -19,7 +19,8 @@ type EtcdStatus struct {
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
 	// joined the existing cluster as a voting member. ClusterShared, Paused,
 	// VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-	// DataOutdated, Reconciling and Stalled are absent instead of False.
+	// DataOutdated, CARotationBlocked, Reconciling and Stalled are absent instead
+	// of False.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -32,6 +33,12 @@ type EtcdStatus struct {
 	// +listMapKey=id
 	// +kubebuilder:validation:MaxItems=20
 	Members []EtcdMember `json:"members,omitempty"`
+	// foreignMembers lists the members that do not belong to this Etcd, at most
+	// 20. Without a quorum, it also has those that only the members' volumes list.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=20
+	ForeignMembers []ForeignMember `json:"foreignMembers,omitempty"`
 	// lastOperation describes the last reconcile and its result.
 	// +optional
 	LastOperation *LastOperation `json:"lastOperation,omitempty"`

@@ -74,7 +74,7 @@ type EtcdOperationSpec struct {
 	// +optional
 	RestoreKeys *KeysRestore `json:"restoreKeys,omitempty"`
 
-	// without lists members that are permanently lost, at most 9. If such a
+	// without names members of this Etcd that are permanently lost, at most 9. If such a
 	// member is unreachable, its pod is force-deleted and its PVC is deleted, so
 	// make sure that its node is powered off. For kind restore-keys, the only
 	// entry must be "restore-keys needs a newer Quorate", which makes an older
@@ -84,6 +84,14 @@ type EtcdOperationSpec struct {
 	// +kubebuilder:validation:MaxItems=9
 	// +kubebuilder:validation:items:MaxLength=63
 	Without []string `json:"without,omitempty"`
+	// withoutForeign gives up the other side of a shared cluster that has no
+	// quorum. It must list the ID of every member in the Etcd's
+	// status.foreignMembers. Quorate cannot stop those members, so make sure
+	// that they are powered off. The operation is paused if one of them answers.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=20
+	WithoutForeign []HexID `json:"withoutForeign,omitempty"`
 }
 
 // SnapshotName is the name of a snapshot, such as etcd-20300102T150405Z.snapshot.age.

@@ -317,7 +317,7 @@ spec:
                     : has(self.snapshot) && has(self.backupRef)
               without:
                 description: |-
-                  without lists members that are permanently lost, at most 9. If such a
+                  without names members of this Etcd that are permanently lost, at most 9. If such a
                   member is unreachable, its pod is force-deleted and its PVC is deleted, so
                   make sure that its node is powered off. For kind restore-keys, the only
                   entry must be "restore-keys needs a newer Quorate", which makes an older
@@ -326,6 +326,23 @@ spec:
                   maxLength: 63
                   type: string
                 maxItems: 9
+                type: array
+                x-kubernetes-list-type: atomic
+              withoutForeign:
+                description: |-
+                  withoutForeign gives up the other side of a shared cluster that has no
+                  quorum. It must list the ID of every member in the Etcd's
+                  status.foreignMembers. Quorate cannot stop those members, so make sure
+                  that they are powered off. The operation is paused if one of them answers.
+                items:
+                  description: |-
+                    HexID is an etcd member or cluster ID: lower-case hexadecimal without 0x and
+                    without leading zeros, as etcdctl prints it.
+                  maxLength: 16
+                  minLength: 1
+                  pattern: ^[1-9a-f][0-9a-f]*$
+                  type: string
+                maxItems: 20
                 type: array
                 x-kubernetes-list-type: atomic
             required:

@@ -1682,7 +1682,8 @@ spec:
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
                   joined the existing cluster as a voting member. ClusterShared, Paused,
                   VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-                  DataOutdated, Reconciling and Stalled are absent instead of False.
+                  DataOutdated, CARotationBlocked, Reconciling and Stalled are absent instead
+                  of False.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1787,6 +1788,49 @@ spec:
                 maxLength: 16
                 pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                 type: string
+              foreignMembers:
+                description: |-
+                  foreignMembers lists the members that do not belong to this Etcd, at most
+                  20. Without a quorum, it also has those that only the members' volumes list.
+                items:
+                  description: ForeignMember is a member of a shared cluster that
+                    does not belong to this Etcd.
+                  properties:
+                    id:
+                      description: id is the member ID.
+                      maxLength: 16
+                      minLength: 1
+                      pattern: ^[1-9a-f][0-9a-f]*$
+                      type: string
+                    name:
+                      description: |-
+                        name is the member's name, which a member of this Etcd may have too. It is
+                        empty for a member that has not started.
+                      maxLength: 253
+                      type: string
+                    reachability:
+                      description: |-
+                        reachability is Reachable, Unreachable (from every agent that has tried) or
+                        Unknown (no agent has tried).
+                      enum:
+                      - Reachable
+                      - Unreachable
+                      - Unknown
+                      type: string
+                    role:
+                      description: role is voter or learner.
+                      enum:
+                      - voter
+                      - learner
+                      type: string
+                  required:
+                  - id
+                  - reachability
+                  - role
+                  type: object
+                maxItems: 20
+                type: array
+                x-kubernetes-list-type: atomic
               hibernatedReplicas:
                 description: |-
                   hibernatedReplicas is the last size above 0. A hibernated cluster can
