@@ -29,6 +29,8 @@ type Change struct {
 	Index  uint64
 	Type   raftpb.ConfChangeType
 	Member ID
+	// Context has the member as JSON, if the entry adds or updates one.
+	Context string
 }
 
 // ReadHistory reads the WAL of a stopped member from the segment of its last snapshot on, or all of it if whole is set.
@@ -79,7 +81,7 @@ func changesIn(e *raftpb.Entry) (changes []Change, err error) {
 	case raftpb.EntryConfChange:
 		var c raftpb.ConfChange
 		err = proto.Unmarshal(e.GetData(), &c)
-		changes = append(changes, Change{Index: e.GetIndex(), Type: c.GetType(), Member: ID(c.GetNodeId())})
+		changes = append(changes, Change{Index: e.GetIndex(), Type: c.GetType(), Member: ID(c.GetNodeId()), Context: string(c.GetContext())})
 	case raftpb.EntryConfChangeV2:
 		var joint raftpb.ConfChangeV2
 		err = proto.Unmarshal(e.GetData(), &joint)

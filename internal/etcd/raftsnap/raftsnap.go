@@ -59,21 +59,40 @@ type storeNode struct {
 	Children map[string]storeNode
 }
 
-func listedMembers(data []byte) (Members, error) {
+// Attributes is what a snapshot says about a member.
+type Attributes struct {
+	PeerURLs  []string
+	IsLearner bool
+}
+
+// MembersIn returns the member list in a snapshot's data, by member ID.
+func MembersIn(data []byte) (map[uint64]Attributes, error) {
 	var store struct{ Root storeNode }
 	if err := json.Unmarshal(data, &store); err != nil {
-		return Members{}, err
+		return nil, err
 	}
-	var voters, learners []uint64
+	members := map[uint64]Attributes{}
 	for name, member := range store.Root.Children["0"].Children["members"].Children {
 		id, err := strconv.ParseUint(name, 16, 64)
 		if err != nil {
-			return Members{}, errors.New("a member ID is invalid")
+			return nil, errors.New("a member ID is invalid")
 		}
-		var attributes struct{ IsLearner bool }
+		var attributes Attributes
 		if err := json.Unmarshal([]byte(member.Children["raftAttributes"].Value), &attributes); err != nil {
-			return Members{}, err
+			return nil, err
 		}
+		members[id] = attributes
+	}
+	return members, nil
+}
+
+func listedMembers(data []byte) (Members, error) {
+	members, err := MembersIn(data)
+	if err != nil {
+		return Members{}, err
+	}
+	var voters, learners []uint64
+	for id, attributes := range members {
 		if attributes.IsLearner {
 			learners = append(learners, id)
 		} else {

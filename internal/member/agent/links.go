@@ -41,6 +41,14 @@ var (
 	errPeerRemoved = errors.New("the member was removed")
 )
 
+// peerError means that a request to a peer URL got no response.
+type peerError struct {
+	url, detail string
+	cause       dial.Cause
+}
+
+func (e peerError) Error() string { return e.url + ": " + cmp.Or(string(e.cause), e.detail) }
+
 // identify fails unless a peer URL leads to the member with this ID. It asks for a stream on behalf of that member
 // and names no recipient, which every member refuses without any effect. Only the member itself answers that it has
 // no such peer (streamHandler in etcd's package rafthttp).
@@ -49,8 +57,11 @@ func (c *Config) identify(ctx context.Context, url, cluster string, id rejoin.ID
 	defer cancel()
 	response, err := get(ctx, c.outside.TLS, "", url+"/raft/stream/message/"+id.String(),
 		map[string]string{clusterHeader: cluster, "X-Server-Version": "3.5.0", "X-Min-Cluster-Version": "3.0.0"})
+	if errors.Is(err, ErrConfig) {
+		return err
+	}
 	if err != nil {
-		return fmt.Errorf("%s: %s", url, cmp.Or(string(dial.CauseInText(err.Error())), err.Error()))
+		return peerError{url: url, cause: dial.CauseInText(err.Error()), detail: err.Error()}
 	}
 	defer response.Body.Close()
 	switch {

@@ -81,6 +81,7 @@ func (a *Agent) routes(ctx context.Context) http.Handler {
 	mux.Handle("GET "+votersPath, &cachedAnswer{keep: diskFor, read: func() any { return a.reportVoters(ctx) }})
 	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})
 	mux.Handle("GET "+damagePath, &cachedAnswer{keep: damageFor, read: func() any { return witnessAnswer(a.damage(ctx)) }})
+	mux.Handle("GET "+removedPath, &cachedAnswer{keep: diskFor, read: func() any { return witnessAnswer(a.removed(ctx)) }})
 	mux.Handle("GET "+diskPath, a.diskHandler(ctx, true))
 	mux.Handle("GET "+storePath, &cachedAnswer{keep: storeFor, read: func() any { return a.checkStore(ctx) }})
 	mux.Handle("GET "+peersPath, &cachedAnswer{keep: statusFor, read: func() any { return a.reportPeers(ctx) }})

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"net"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -17,6 +18,8 @@ type VotersReport struct {
 	Name string `json:"name"`
 	// Voters is empty if the log cannot be read.
 	Voters []uint64 `json:"voters,omitempty"`
+	// Foreign may include members that were removed, or that etcd has refused to add. Older agents leave it empty.
+	Foreign []ForeignMember `json:"foreign,omitempty"`
 }
 
 // AskVoters asks the agent at host:port for the voters in its member's log.
@@ -26,28 +29,29 @@ func AskVoters(ctx context.Context, client *dial.HTTPClient, address string) (re
 }
 
 func (a *Agent) reportVoters(ctx context.Context) VotersReport {
-	voters, err := a.readVoters(ctx)
+	voters, foreign, err := a.readVoters(ctx)
 	if err != nil {
 		a.Log.Info("cannot read the voters from the log", "because", err)
 	}
-	return VotersReport{Name: a.Name, Voters: voters}
+	return VotersReport{Name: a.Name, Voters: voters, Foreign: foreign}
 }
 
 // readVoters may fail while etcd writes to its WAL, which a member without a quorum rarely does.
-func (a *Agent) readVoters(ctx context.Context) ([]uint64, error) {
+func (a *Agent) readVoters(ctx context.Context) ([]uint64, []ForeignMember, error) {
 	c, _, err := a.load()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	history, err := rejoin.ReadHistory(ctx, c.DataDir, rejoin.ReadDisk(c.DataDir).MemberID, false)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	last, err := readRaftSnapshot(c.DataDir, history.Snapshot)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return votersAfter(last.GetMetadata().GetConfState().GetVoters(), history), nil
+	foreign := c.checkForeign(ctx, net.DefaultResolver, a.Name, loggedPeerURLs(last, history))
+	return votersAfter(last.GetMetadata().GetConfState().GetVoters(), history), foreign, nil
 }
 
 // votersAfter applies the later changes to the voters of the last snapshot. It ignores the commit index, which etcd records late.
