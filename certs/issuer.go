@@ -31,6 +31,8 @@ type Issuer struct {
 	// IsLoaded reports whether all servers trust a CA.
 	IsLoaded func(*x509.Certificate) bool
 	Now      time.Time
+	// IsShared is set while servers rely on the CA that would not learn of another one. A rotation then waits.
+	IsShared bool
 }
 
 // Advance takes the next step of the CA's life, if one is due. issued is the data of the Secrets that Renew
@@ -47,6 +49,7 @@ func (i Issuer) Advance(a Authority, issued []map[string][]byte) (Authority, Ste
 	unused := a.Current == nil && len(a.Previous) == 0
 	hasPassed := func(since time.Time) bool { return !since.IsZero() && i.Now.Sub(since) >= i.Overlap }
 	switch {
+	case i.HoldsRotation(a):
 	case a.Next != nil && (unused || hasPassed(a.PublishedAt)):
 		return a.promote(i.Now), Promote, nil
 	case a.Next != nil && a.PublishedAt.IsZero() && i.IsLoaded(a.Next.Cert):
@@ -62,6 +65,15 @@ func (i Issuer) Advance(a Authority, issued []map[string][]byte) (Authority, Ste
 		return a.retire(), Retire, nil
 	}
 	return a, Rest, nil
+}
+
+// HoldsRotation reports whether a rotation is due or in progress, and has to wait. A lost CA still gets its
+// successor, which does not sign yet.
+func (i Issuer) HoldsRotation(a Authority) bool {
+	if a.Current == nil {
+		return i.IsShared && a.Next != nil && len(a.Previous) > 0
+	}
+	return i.IsShared && (a.Next != nil || len(a.Previous) > 0 || a.due(i.Now))
 }
 
 func (i Issuer) newCA() (*CA, error) {

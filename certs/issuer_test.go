@@ -11,11 +11,12 @@ import (
 
 // issuing keeps only what the Secrets keep, so each pass is that of a new process.
 type issuing struct {
-	t      *testing.T
-	ca     *corev1.Secret
-	leaf   map[string][]byte
-	loaded []*x509.Certificate
-	now    time.Time
+	t        *testing.T
+	ca       *corev1.Secret
+	leaf     map[string][]byte
+	loaded   []*x509.Certificate
+	now      time.Time
+	isShared bool
 }
 
 // pass lets time go by and returns the step that was due. The certificate must always be one that the servers accept.
@@ -23,6 +24,7 @@ func (s *issuing) pass(d time.Duration) Step {
 	s.t.Helper()
 	s.now = s.now.Add(d)
 	i := Issuer{Name: "ca", Overlap: time.Hour, Now: s.now, IsLoaded: func(c *x509.Certificate) bool { return contains(s.loaded, c) }}
+	i.IsShared = s.isShared
 	a, step, err := i.Advance(AuthorityOf(s.ca, s.now), []map[string][]byte{s.leaf})
 	if err == nil {
 		s.ca = a.Write(s.ca)
@@ -80,5 +82,21 @@ func TestIssuerRenewsCertificatesAtTwoThirds(t *testing.T) {
 	}
 	if s.pass(5 * 24 * time.Hour); parseLeaf(s.leaf).Equal(first) {
 		t.Error("the certificate was not renewed")
+	}
+}
+
+func TestSharedIssuerRenewsCertificatesButHoldsEveryStepOfARotation(t *testing.T) {
+	s := newIssuing(t)
+	s.ca.Annotations[AnnotationRotate] = "now"
+	for _, next := range []Step{Stage, Confirm, Promote, Retire} {
+		s.isShared = true
+		if step := s.pass(issuerLeafLifetime + time.Hour); step != Rest {
+			t.Fatalf("a shared issuer took the step %s", step)
+		}
+		s.isShared = false
+		if step := s.pass(0); step != next {
+			t.Fatalf("got the step %s, want %s", step, next)
+		}
+		s.restartServers()
 	}
 }
