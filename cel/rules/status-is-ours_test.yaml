@@ -9,7 +9,7 @@ defaults:
       conditions:
       - {type: Ready, status: 'True', reason: Quorate}
       - {type: ScaleOperationInProgress, status: 'True', reason: ScalingIn}
-  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as alice@example.com is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'
+  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, foreignMembers, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as alice@example.com is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'
 cases:
 - name: the condition lifted
   patch: {status: {conditions: [{type: Ready, status: 'True', reason: Quorate}]}}
@@ -40,6 +40,9 @@ cases:
   expect: deny
 - name: a scale operation forged
   patch: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 1, to: 3, startedAt: '2026-01-31T02:00:00Z'}}}
+  expect: deny
+- name: a foreign member forged
+  patch: {status: {foreignMembers: [{id: 8e9e05c52164694d, role: voter, reachability: Unreachable}]}}
   expect: deny
 - name: the ledger written
   patch: {status: {removedMembers: [{id: 8e9e05c52164694d, name: main-4, clusterID: cdf818194e3a8c32, state: confirmed, at: '2026-01-31T02:00:00Z'}]}}
@@ -85,4 +88,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {clusterID: cdf818194e3a8c32}}
   expect: deny
-  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'
+  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, foreignMembers, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'

@@ -22,26 +22,34 @@ live:
 # A voter is available if its pod is ready, and neither its pod nor its PVC is being deleted. The
 # status can lag behind the pods, so it only ever makes a voter unavailable. If it reports nobody as
 # healthy, the manager may be unable to reach etcd, and restarts are judged by the pods alone.
-# Members of a source cluster have no pod here.
+#
+# The foreign voters of a shared cluster have no pod here, and may have the names of this Etcd's pods.
+# A restart also has to leave a majority of the own voters, as guard.OwnVotersNeeded does for the PDB.
 expression: |
   has(oldSelf.metadata.deletionTimestamp)
   || oldSelf.kind == 'PersistentVolumeClaim' && oldSelf.status.phase != 'Bound'
   || !live.etcd.?status.?clusterID.hasValue()
   || has(live.etcd.metadata.deletionTimestamp)
   || [live.etcd.status.?members.orValue([]).filter(m, m.role == 'voter')].map(voters,
-    [voters.filter(m, !(oldSelf.metadata.name in [string(m.name), 'data-' + m.name]))].map(others,
+    [voters.filter(m, !m.name.matches('^' + live.etcd.metadata.name + '-[0-9]$')
+      || live.etcd.status.?foreignMembers.orValue([]).exists(f, f.id == m.id)).map(m, m.id)].map(foreign,
+    [voters.filter(m, m.id in foreign || !(oldSelf.metadata.name in [string(m.name), 'data-' + m.name]))].map(others,
     [oldSelf.kind == 'Pod' && !live.pvcs.exists(c, c.metadata.name == 'data-' + oldSelf.metadata.name && has(c.metadata.deletionTimestamp))].map(isRestart,
       voters != [] && others.size() == voters.size()
       || isRestart && !oldSelf.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True')
-      || others.filter(m,
-          (m.healthy || isRestart && !voters.exists(v, v.healthy))
-          && !live.etcd.status.?removedMembers.orValue([]).exists(r, r.id == m.id)
-          && (!m.name.matches('^' + live.etcd.metadata.name + '-[0-9]$')
-            || live.pvcs.exists(c, c.metadata.name == 'data-' + m.name && !has(c.metadata.deletionTimestamp))
+      || [others.filter(m,
+          !live.etcd.status.?removedMembers.orValue([]).exists(r, r.id == m.id)
+          && (m.id in foreign ? m.healthy
+            : (m.healthy || isRestart && !voters.exists(v, v.healthy))
+              && live.pvcs.exists(c, c.metadata.name == 'data-' + m.name && !has(c.metadata.deletionTimestamp))
               && live.pods.exists(p, p.metadata.name == m.name && !has(p.metadata.deletionTimestamp)
                 && p.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True')))
-        ).size() >= (isRestart && live.etcd.spec.replicas <= 2 ? others.size() : voters.size() / 2 + 1)
-    )[0])[0])[0]
+        )].map(available,
+          isRestart && live.etcd.spec.replicas <= 2 ? available.size() == others.size()
+          : available.size() > voters.size() / 2
+            && (!isRestart || available.filter(m, !(m.id in foreign)).size() > (voters.size() - foreign.size()) / 2)
+        )[0]
+    )[0])[0])[0])[0]
 message: >-
   Deleting this pod or PVC is refused: the Etcd would lose quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
 messageExpression: |

@@ -69,11 +69,39 @@ cases:
 - {name: one pod of two, live: {etcd: {spec: {replicas: 2}, status: {members: [*m0, *m1]}}}, expect: allow}
 - {name: the second pod of two, live: {etcd: {spec: {replicas: 2}, status: {members: [*m0, *m1]}}, pods: [*p0]}, expect: deny}
 - name: one pod of five while another is down
-  live: {etcd: {spec: {replicas: 5}, status: {members: [*m0, *m1, *sick2, *source0, *source1]}}}
+  live:
+    etcd: {spec: {replicas: 5}, status: {members: [*m0, *m1, *sick2, {<<: *m1, id: a3, name: orders-3}, {<<: *m1, id: a4, name: orders-4}]}}
+    pods: [*p0, *p1, {metadata: {name: orders-3}, status: *up}, {metadata: {name: orders-4}, status: *up}]
+    pvcs: [*c0, *c1, {metadata: {name: data-orders-3}}, {metadata: {name: data-orders-4}}]
   expect: allow
+- name: a second pod of three beside two foreign voters
+  live: {etcd: {status: {members: [*m0, *m1, *sick2, *source0, *source1]}}}
+  expect: deny
+- name: one pod of the two voters that a source has left
+  live: {etcd: {status: {members: [*m0, *m1, *source0, *source1, {<<: *source1, id: b2}]}}}
+  expect: deny
 - name: members of a source count by their health
   live: {etcd: {status: {members: [*m0, *source0, {<<: *source1, healthy: false}]}}}
   expect: deny
+- name: a foreign voter whose health is unknown counts as down
+  live: {etcd: {status: {members: [*sick0, *sick1, *sick2, {<<: *source0, healthy: false}]}}}
+  expect: deny
+- name: a foreign voter with the name of this pod
+  live: {etcd: {status: {members: [*m0, *m1, *m2, {<<: *source0, name: orders-0}], foreignMembers: &b0 [{id: b0, role: voter, reachability: Reachable}]}}}
+  expect: allow
+- name: the pod of a removed member whose name a foreign voter has
+  live: {etcd: {status: {members: [*m1, {<<: *source0, name: orders-0}], foreignMembers: *b0}}}
+  expect: allow
+- name: a foreign voter does not stand in for the pod that has its name
+  live: {etcd: {status: {members: [*m0, *m1, *m2, {<<: *source0, name: orders-2}], foreignMembers: *b0}}, pods: [*p0, *p1]}
+  expect: deny
+- name: one pod of three beside three foreign voters
+  live: {etcd: {status: {members: &six [*m0, *m1, *m2, *source0, *source1, {<<: *source1, id: b2}]}}}
+  expect: allow
+- name: a second pod of three, while the other side may evict one of its three
+  live: {etcd: {status: {members: *six}}, pods: [*p0, *p1]}
+  expect: deny
+- {<<: *pvc, name: a PVC whose data three foreign voters have, live: {etcd: {status: {members: *six}}, pods: [*p0, *p1]}, expect: allow}
 - {name: a pod after its PVC, live: {pvcs: [*terminating0, *c1, *c2]}, expect: allow}
 - <<: *last-copy
   name: the last survivor's pod after its PVC

@@ -29,6 +29,7 @@ expression: |
     live.etcd.status.?members.orValue([]).all(m,
       !(oldSelf.metadata.name in [string(m.name), 'data-' + m.name])
       || m.role != 'voter'
+      || live.etcd.status.?foreignMembers.orValue([]).exists(f, f.id == m.id)
       || m.id in repair.?corruptMembers.orValue([])
       || repair.?dataGroups.orValue([]).exists(g, !(m.id in g.members) && g.members.exists(id,
         live.etcd.metadata.?annotations[?'quorate.dev/trust-member'] == optional.of(id + '@' + string(int(timestamp(repair.disputedSince))))))
