@@ -65,11 +65,10 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 // recovery deletes the other copies, and an older log lacks the last writes. At least one disk has a log.
 func survivorOf(e *v1alpha1.Etcd, disks []v1alpha1.MemberDisk) (_ v1alpha1.MemberDisk, blocked string) {
 	found, ids := e.Status.Repair, map[string]v1alpha1.HexID{}
-	for _, m := range e.Status.Members {
+	for _, m := range MembersWithoutForeign(e) {
 		ids[m.Name] = m.ID
 	}
-	logs := slices.DeleteFunc(slices.Clone(disks), func(d v1alpha1.MemberDisk) bool { return d.State != v1alpha1.DiskLog })
-	slices.SortStableFunc(logs, func(a, b v1alpha1.MemberDisk) int { return compareDisks(b, a) })
+	logs := NewestLogs(disks)
 	var choices []string
 	for _, d := range logs {
 		isCorrupt := slices.Contains(found.CorruptMembers, ids[d.Name])
@@ -89,6 +88,13 @@ func survivorOf(e *v1alpha1.Etcd, disks []v1alpha1.MemberDisk) (_ v1alpha1.Membe
 		"Restore a snapshot, or choose the member to recover from and try again. %s", logs[0].Name, strings.Join(choices, " "))
 }
 
+// NewestLogs returns the disks that have a log, from the newest log to the oldest.
+func NewestLogs(disks []v1alpha1.MemberDisk) []v1alpha1.MemberDisk {
+	logs := slices.DeleteFunc(slices.Clone(disks), func(d v1alpha1.MemberDisk) bool { return d.State != v1alpha1.DiskLog })
+	slices.SortStableFunc(logs, func(a, b v1alpha1.MemberDisk) int { return compareDisks(b, a) })
+	return logs
+}
+
 // compareDisks orders logs as raft does in an election. The committed index would be the wrong
 // measure, since a follower learns late what is committed.
 func compareDisks(a, b v1alpha1.MemberDisk) int {
@@ -103,7 +109,7 @@ func disksOf(e *v1alpha1.Etcd) (out []v1alpha1.MemberDisk) {
 	}
 	for i := range e.Status.Replicas {
 		d := v1alpha1.MemberDisk{Name: fmt.Sprintf("%s-%d", e.Name, i), State: v1alpha1.DiskUnknown}
-		if slices.ContainsFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == d.Name && m.Healthy }) {
+		if slices.ContainsFunc(MembersWithoutForeign(e), func(m v1alpha1.EtcdMember) bool { return m.Name == d.Name && m.Healthy }) {
 			d.State = v1alpha1.DiskLog
 		}
 		out = append(out, d)
@@ -133,47 +139,15 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. The operation may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
-	case p.mayOthersContinue(e):
-		return "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
-			"If the cluster has a quorum, finish or cancel the migration first. Otherwise, create a new Etcd with spec.etcd.restoreFrom. To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import). " +
-			"If etcdctl cannot log in without a quorum, copy member/snap/db from a stopped member, and import it with --member-database."
 	case stranger >= 0:
-		return fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd.", order.Without[stranger])
+		return strings.TrimSpace(fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd. %s", order.Without[stranger], p.sharingObstacle(e, order)))
 	}
-	return ""
-}
-
-// mayOthersContinue reports whether members of others may keep the old cluster running. The condition
-// ClusterShared decides. The names are for a status that an older manager has written.
-func (p RecoveryPlan) mayOthersContinue(e *v1alpha1.Etcd) bool {
-	s := e.Status
-	switch ready := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady); {
-	case len(s.SourceEndpoints) > 0 && !meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionBootstrappedWithExistingCluster):
-		return true
-	case ready != nil && ready.Reason == v1alpha1.ReasonDecommissioned:
-		return true
-	case hasAbandonedMembers(e): // Their pods may have outlived their Etcd. With a quorum, they can be removed.
-		return meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionQuorate)
-	}
-	return meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionClusterShared) || HasDuplicateNames(s.Members) ||
-		slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) })
-}
-
-// HasDuplicateNames reports whether two members have the same name, so that they cannot belong to one Etcd.
-func HasDuplicateNames(members []v1alpha1.EtcdMember) bool {
-	seen := map[string]bool{}
-	for _, m := range members {
-		if m.Name != "" && seen[m.Name] {
-			return true
-		}
-		seen[m.Name] = true
-	}
-	return false
+	return p.sharingObstacle(e, order)
 }
 
 func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec, best v1alpha1.MemberDisk) string {
 	const wayOut = "Bring these members back. Only if they are permanently lost, exclude each with --without (spec.without)."
-	switch left, voters := VotersLeft(e, order.Without); {
+	switch left, voters := VotersKept(e, order); {
 	case meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate):
 		return "The Etcd has a quorum, and Quorate replaces lost members automatically."
 	case left >= Quorum(voters):
@@ -183,22 +157,42 @@ func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperati
 	case best.State != v1alpha1.DiskLog:
 		return "No member has any data left. Restore the latest state of a backup instead: " +
 			"replace --recover-quorum with --to-latest --without-undo."
+	case isJoining(e) && !p.hasVotersLog(e, order):
+		return "No member of this Etcd is known to have received all data of the cluster that it was joining. " +
+			"Instead, " + importAMember
 	}
 	return ""
 }
 
-// hasAbandonedMembers reports whether the other members of a shared cluster went with their Etcd.
-func hasAbandonedMembers(e *v1alpha1.Etcd) bool {
-	shared := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionClusterShared)
-	return shared != nil && shared.Reason == v1alpha1.ReasonMembersAbandoned
+// hasVotersLog reports whether a voter that the operation keeps has its log.
+func (p RecoveryPlan) hasVotersLog(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) bool {
+	return slices.ContainsFunc(MembersWithoutForeign(e), func(m v1alpha1.EtcdMember) bool {
+		hasLog := slices.ContainsFunc(NewestLogs(p.Members), func(d v1alpha1.MemberDisk) bool { return d.Name == m.Name })
+		return hasLog && m.Role == v1alpha1.RoleVoter && !slices.Contains(order.Without, m.Name)
+	})
 }
 
 // VotersLeft counts the voters of the last member list, and those of them that are neither given
 // up nor known to have lost their log. Without a list, every member counts as a voter. So does one that
 // is given up: agents join and promote their members without the controller, so the list may be out of date.
 func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
+	return VotersKept(e, v1alpha1.EtcdOperationSpec{Without: givenUp})
+}
+
+// VotersKept is VotersLeft for the own and the foreign members that an operation gives up.
+func VotersKept(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) (left, voters int) {
+	for _, m := range e.Status.ForeignMembers {
+		if m.Role == v1alpha1.RoleVoter && !hasAbandonedMembers(e) && !slices.Contains(order.WithoutForeign, m.ID) {
+			left++
+		}
+	}
+	ownLeft, own := ownVotersLeft(e, order.Without)
+	return left + ownLeft, own + ForeignVoters(e)
+}
+
+func ownVotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 	var names []string
-	for _, m := range e.Status.Members {
+	for _, m := range MembersWithoutForeign(e) {
 		if m.Role == v1alpha1.RoleVoter {
 			names = append(names, m.Name)
 		}
@@ -212,7 +206,7 @@ func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 			lost = append(lost, d.Name)
 		}
 	}
-	if voters = len(names); hasAbandonedMembers(e) { // Those may have the same names as the Etcd's own members.
+	if voters = len(names); hasAbandonedMembers(e) { // An older manager has not recorded those as foreign.
 		names = slices.DeleteFunc(slices.Compact(names), RecoveryPlan{Members: disksOf(e)}.lacks)
 	}
 	return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) })), voters

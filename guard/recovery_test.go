@@ -68,8 +68,13 @@ func TestPlanRecovery(t *testing.T) {
 }
 
 func TestSharedClusterIsNotReplaced(t *testing.T) {
-	const refused = "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
-		"If the cluster has a quorum, finish or cancel the migration first. Otherwise, create a new Etcd with spec.etcd.restoreFrom. " +
+	const shares = "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. "
+	const hasQuorum = shares + "The cluster has a quorum, so finish or cancel the migration first, " +
+		"or remove members that are gone for good with etcdctl member remove."
+	const outdated = "The Etcd is decommissioned: its cluster has continued without its members, so their data is outdated. " +
+		"If that cluster is lost, create a new Etcd from the newest backup with spec.etcd.restoreFrom."
+	const refused = shares + "The status does not identify those members. Upgrade Quorate and its CRDs, " +
+		"and delete one of this Etcd's pods to upgrade its agent. Otherwise, create a new Etcd with spec.etcd.restoreFrom. " +
 		"To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import). " +
 		"If etcdctl cannot log in without a quorum, copy member/snap/db from a stopped member, and import it with --member-database."
 	type conditions = []metav1.Condition
@@ -88,8 +93,8 @@ func TestSharedClusterIsNotReplaced(t *testing.T) {
 	}{
 		"only the condition shows the others": {conditions: conditions{shared}, want: refused},
 		"only a duplicate name shows them":    {other: "m-0", want: refused},
-		"decommissioned":                      {conditions: conditions{retired}, want: refused},
-		"abandoned, with a quorum":            {conditions: conditions{abandoned, quorate}, other: "old-0", want: refused},
+		"decommissioned":                      {conditions: conditions{retired}, want: outdated},
+		"abandoned, with a quorum":            {conditions: conditions{abandoned, quorate}, other: "old-0", want: hasQuorum},
 		"abandoned, without a quorum":         {conditions: conditions{abandoned}, other: "old-0"},
 		"abandoned by the source":             {conditions: conditions{abandoned, joined}, other: "old-0", hasSource: true},
 		"abandoned during the join":           {conditions: conditions{abandoned}, other: "old-0", hasSource: true, want: refused},

@@ -1,6 +1,6 @@
 package v1alpha1
 
-// ConditionCARotationBlocked is True while the rotation of one of an Etcd's CAs waits, or will soon have to wait,
+// ConditionCARotationBlocked is True while the rotation of one of an Etcd's CAs is due or in progress, and waits
 // for the end of a migration. It is absent otherwise.
 const ConditionCARotationBlocked = "CARotationBlocked"
 

@@ -29,6 +29,7 @@ type EtcdRequest struct {
 	Backup, Snapshot string
 	WithoutUndo      bool
 	Without          []string
+	WithoutForeign   []v1alpha1.HexID
 	// Target selects a time or a revision instead of a snapshot. Snapshot then names its base, if any.
 	Target *v1alpha1.RestoreTarget
 	// WriteStopDeadline is 0 for the default.
@@ -66,6 +67,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		Namespace: e.Namespace, Title: "Restore Etcd " + e.Name,
 		Order: v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name, ClusterID: e.Status.ClusterID, Without: r.Without},
 	}
+	p.Order.WithoutForeign = r.WithoutForeign
 	if r.RecoverQuorum {
 		p.Title, p.Order.Kind = "Recover the quorum of Etcd "+e.Name, v1alpha1.OperationRecoverQuorum
 	}
@@ -143,6 +145,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected. Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
 	}
 	p.addSteps(e, from)
+	p.addOtherSide(e)
 	p.addDeadline(e, r.WriteStopDeadline, from.size)
 	p.OldData = describeOldData(e, p.Order)
 	return p, nil

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/restore/gate"
 )
 
@@ -144,7 +145,7 @@ func etcdReleaseEffect(e *v1alpha1.Etcd) string {
 
 // ownMembers returns the sorted names of the Etcd's own members in its status.
 func ownMembers(e *v1alpha1.Etcd) (out []string) {
-	for _, m := range e.Status.Members {
+	for _, m := range guard.MembersWithoutForeign(e) {
 		if strings.HasPrefix(m.Name, e.Name+"-") {
 			out = append(out, m.Name)
 		}

@@ -42,6 +42,7 @@ spec:
         == oldObject.?status.?conditions.orValue([]).filter(c, c.type in ['ScaleOperationInProgress', 'BootstrappedWithExistingCluster', 'Stalled'])
       && object.?status.?scaleOperation == oldObject.?status.?scaleOperation
       && object.?status.?members == oldObject.?status.?members
+      && object.?status.?foreignMembers == oldObject.?status.?foreignMembers
       && object.?status.?removedMembers == oldObject.?status.?removedMembers
       && object.?status.?clusterID == oldObject.?status.?clusterID
       && object.?status.?version == oldObject.?status.?version
@@ -49,12 +50,12 @@ spec:
       && object.?status.?bootstrapWithExistingClusterMembers == oldObject.?status.?bootstrapWithExistingClusterMembers
       && object.?status.?hibernatedReplicas == oldObject.?status.?hibernatedReplicas
     message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster
-      or Stalled, or scaleOperation, members, removedMembers, clusterID, version,
-      clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas is
-      refused: only the controller can write these status fields. Change the spec
+      or Stalled, or scaleOperation, members, foreignMembers, removedMembers, clusterID,
+      version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas
+      is refused: only the controller can write these status fields. Change the spec
       instead, and the controller will update the status. (status-is-ours)'
     messageExpression: |-
-      'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as %s is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'.format([
+      'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, foreignMembers, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as %s is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'.format([
         request.userInfo.username])
     reason: Forbidden
 ---

@@ -131,18 +131,19 @@ func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.So
 	if e.Status.Repair.DataDisputed {
 		chosen = guard.TrustedMembers(e)
 	}
+	members := guard.MembersWithoutForeign(e)
 	var followers, leader, unhealthy []stored.Source
 	for ordinal := range int(e.Status.Replicas) {
 		name := s.Names.Pod(ordinal)
 		o.Endpoints = []string{s.ClientURL(ordinal)}
 		source := stored.MemberAt("member "+name, o)
-		switch i := slices.IndexFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == name }); {
-		case i >= 0 && slices.Contains(e.Status.Repair.CorruptMembers, e.Status.Members[i].ID):
-		case i >= 0 && len(chosen) > 0 && !slices.Contains(chosen, e.Status.Members[i].ID):
+		switch i := slices.IndexFunc(members, func(m v1alpha1.EtcdMember) bool { return m.Name == name }); {
+		case i >= 0 && slices.Contains(e.Status.Repair.CorruptMembers, members[i].ID):
+		case i >= 0 && len(chosen) > 0 && !slices.Contains(chosen, members[i].ID):
 		case i < 0 && len(e.Status.Members) > 0: // A member that was removed for its data may still run.
-		case i < 0 || !e.Status.Members[i].Healthy:
+		case i < 0 || !members[i].Healthy:
 			unhealthy = append(unhealthy, source)
-		case e.Status.Members[i].Leader:
+		case members[i].Leader:
 			leader = append(leader, source)
 		default:
 			followers = append(followers, source)

@@ -137,6 +137,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		room:        &room.Reconciler{State: s, Out: out, Memory: &m.room, Remote: etcd, Act: actor, Live: r.Live, CanReadBackups: r.Recovery},
 		status:      &status.Reconciler{State: s, Out: out, RunID: runID},
 	}
+	members.CompareSource = f.integrity.SourceProblem
 	f.recovery = &recovery.Reconciler{
 		Clients: recovery.Clients{
 			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -37,7 +38,7 @@ func (r *Reconciler) voterOptions(ctx context.Context, e *v1alpha1.Etcd) (etcdcl
 		return etcdclient.Options{}, err
 	}
 	var urls []string
-	for _, m := range e.Status.Members {
+	for _, m := range guard.MembersWithoutForeign(e) {
 		if ordinal, own := s.Names.Ordinal(m.Name); own && m.Healthy && m.Role == v1alpha1.RoleVoter && s.Pod(ordinal) != nil {
 			urls = append(urls, s.ClientURL(ordinal))
 		}

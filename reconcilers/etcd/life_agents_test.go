@@ -55,7 +55,12 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 				voters = append(voters, m.ID)
 			}
 		}
-		answer = map[string]any{"name": name, "voters": voters}
+		answer = map[string]any{"name": name, "voters": voters, "foreign": l.foreignInLog(disk)}
+	case "/removed":
+		answer = map[string]any{"answer": rejoin.No}
+		if l.seat(l.ordinal(name)) == nil {
+			answer["answer"] = rejoin.Yes
+		}
 	case "/damage":
 		answer = map[string]any{"answer": rejoin.No}
 		if disk.damaged {

@@ -66,7 +66,7 @@ func (l *life) runHelperPods() {
 		}
 		l.joined++
 		*l.diskOf(l.ordinal(founder)) = played{member: rejoin.ID(l.joined), cluster: restoredCluster}
-		l.cluster, l.version = restoredCluster, guard.Release{}
+		l.cluster, l.version, l.strangers = restoredCluster, guard.Release{}, nil
 		l.seats = []guard.Member{{ID: l.joined, Name: founder, PeerURLs: []string{l.names.PeerURL(founder)}}}
 	}
 }

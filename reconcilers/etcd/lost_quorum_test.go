@@ -215,6 +215,10 @@ func orderOf(command string) v1alpha1.EtcdOperationSpec {
 			order.Kind = v1alpha1.OperationRecoverQuorum
 		case "--without":
 			order.Without = append(order.Without, args[i+1])
+		case "--without-foreign":
+			for id := range strings.SplitSeq(args[i+1], ",") {
+				order.WithoutForeign = append(order.WithoutForeign, v1alpha1.HexID(id))
+			}
 		}
 	}
 	return order

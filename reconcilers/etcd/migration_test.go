@@ -19,14 +19,19 @@ import (
 	"github.com/quorate/quorate/internal/testing/edits"
 )
 
-func newJoiningLife(t *testing.T) *life {
-	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: new(int32(3)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("8Gi"))}})
-	l.joins(3, "3.6.16")
+func newJoiningLife(t *testing.T, partner visibility) *life {
+	return newJoiningLifeOf(t, 3, 3, partner)
+}
+
+func newJoiningLifeOf(t *testing.T, replicas int32, sources int, partner visibility) *life {
+	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: &replicas, Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("8Gi"))}})
+	l.joins(sources, "3.6.16")
+	l.shareWith("source", partner)
 	return l
 }
 
-func newJoinedLife(t *testing.T) *life {
-	l := newJoiningLife(t)
+func newJoinedLife(t *testing.T, partner visibility) *life {
+	l := newJoiningLife(t, partner)
 	if broken := l.settle(); broken != "" || len(l.seats) != 3 {
 		l.fatal("the members have not joined: " + broken)
 	}
@@ -68,42 +73,44 @@ func raiseCorrupt(member uint64) func(*etcdclient.View) {
 }
 
 func TestSourceIsCheckedBeforeTheJoin(t *testing.T) {
-	for want, alter := range map[string]func(*etcdclient.View){
-		"is unhealthy":                     func(v *etcdclient.View) { v.Members[1].Healthy = false },
-		"is a learner":                     func(v *etcdclient.View) { v.Members[1].Learner = true },
-		"has never started":                func(v *etcdclient.View) { v.Members[1].Started = false },
-		"Quorate cannot check source-1":    func(v *etcdclient.View) { v.Members[1].Healthy, v.Unlocated = false, []string{"source-1"} },
-		"It has the alarm NOSPACE.":        raiseNoSpace,
-		"A restore has stopped its writes": func(v *etcdclient.View) { v.Frozen = true },
-		"this Etcd's quota of 2.0 GiB":     func(v *etcdclient.View) { v.Members[1].DatabaseSize = 2 << 30 },
-		"twice on a volume of 8.0 GiB":     func(v *etcdclient.View) { v.Members[1].DatabaseSize = 5 << 30 },
-		"under this Etcd's peer URLs": func(v *etcdclient.View) {
-			v.Members[1].Name, v.Members[1].PeerURLs = "main-0", []string{"http://main-0.main-peer.plant.svc:2380"}
-		},
-		"peer URLs use TLS, but this Etcd's": func(v *etcdclient.View) {
-			for i := range v.Members {
-				v.Members[i].PeerURLs = []string{"https://" + v.Members[i].Name}
-			}
-		},
-	} {
-		t.Run(want, func(t *testing.T) {
-			l := newJoiningLife(t)
-			l.alterEtcd(alter, nil)
-			l.passWithQuorum(3)
-			if status := l.etcd().Status; len(l.seats) > 0 || status.ClusterID != "" || len(status.LastErrors) != 1 ||
-				status.LastErrors[0].Code != v1alpha1.ErrSourceNotReady || !strings.Contains(status.LastErrors[0].Description, want) {
-				l.fatal("the join is not refused for that reason")
-			}
-			l.r.Dial = l.dial
-			if broken := l.settle(); broken != "" || len(l.seats) != 3 {
-				l.fatal("the members have not joined the repaired source: " + broken)
-			}
-		})
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for want, alter := range map[string]func(*etcdclient.View){
+			"is unhealthy":                     func(v *etcdclient.View) { v.Members[1].Healthy = false },
+			"is a learner":                     func(v *etcdclient.View) { v.Members[1].Learner = true },
+			"has never started":                func(v *etcdclient.View) { v.Members[1].Started = false },
+			"Quorate cannot check source-1":    func(v *etcdclient.View) { v.Members[1].Healthy, v.Unlocated = false, []string{"source-1"} },
+			"It has the alarm NOSPACE.":        raiseNoSpace,
+			"A restore has stopped its writes": func(v *etcdclient.View) { v.Frozen = true },
+			"this Etcd's quota of 2.0 GiB":     func(v *etcdclient.View) { v.Members[1].DatabaseSize = 2 << 30 },
+			"twice on a volume of 8.0 GiB":     func(v *etcdclient.View) { v.Members[1].DatabaseSize = 5 << 30 },
+			"under this Etcd's peer URLs": func(v *etcdclient.View) {
+				v.Members[1].Name, v.Members[1].PeerURLs = "main-0", []string{"http://main-0.main-peer.plant.svc:2380"}
+			},
+			"peer URLs use TLS, but this Etcd's": func(v *etcdclient.View) {
+				for i := range v.Members {
+					v.Members[i].PeerURLs = []string{"https://" + v.Members[i].Name}
+				}
+			},
+		} {
+			t.Run(want, func(t *testing.T) {
+				l := newJoiningLife(t, partner)
+				l.alterEtcd(alter, nil)
+				l.passWithQuorum(3)
+				if status := l.etcd().Status; len(l.seats) > 0 || status.ClusterID != "" || len(status.LastErrors) != 1 ||
+					status.LastErrors[0].Code != v1alpha1.ErrSourceNotReady || !strings.Contains(status.LastErrors[0].Description, want) {
+					l.fatal("the join is not refused for that reason")
+				}
+				l.r.Dial = l.dial
+				if broken := l.settle(); broken != "" || len(l.seats) != 3 {
+					l.fatal("the members have not joined the repaired source: " + broken)
+				}
+			})
+		}
+	})
 }
 
 func TestEtcdWithDisputedDataIsNotJoined(t *testing.T) {
-	l := newJoiningLife(t)
+	l := newJoiningLife(t, invisible)
 	source := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "source", UID: "source"}}
 	source.Status.ClusterID, source.Status.Repair.DataDisputed = etcdclient.FormatID(uint64(l.cluster)), true
 	put(l.apiStore, source)
@@ -114,19 +121,21 @@ func TestEtcdWithDisputedDataIsNotJoined(t *testing.T) {
 }
 
 func TestClusterIsSharedFromTheFirstPodToTheLastSourceMember(t *testing.T) {
-	l := newJoiningLife(t)
-	isShared := func() bool {
-		return meta.IsStatusConditionTrue(l.etcd().Status.Conditions, v1alpha1.ConditionClusterShared)
-	}
-	for range 10 {
-		if l.pass(); !isShared() {
-			l.fatal("the cluster does not count as shared")
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		l := newJoiningLife(t, partner)
+		isShared := func() bool {
+			return meta.IsStatusConditionTrue(l.etcd().Status.Conditions, v1alpha1.ConditionClusterShared)
 		}
-	}
-	l.mustChange(newGate(t), edits.Sources(l.source))
-	if broken := l.settle(); broken != "" || isShared() {
-		l.fatal("the cluster counts as shared after the migration: " + broken)
-	}
+		for range 10 {
+			if l.pass(); !isShared() {
+				l.fatal("the cluster does not count as shared")
+			}
+		}
+		l.mustChange(newGate(t), edits.Sources(l.source))
+		if broken := l.settle(); broken != "" || isShared() {
+			l.fatal("the cluster counts as shared after the migration: " + broken)
+		}
+	})
 }
 
 // deleteEtcd deletes the Etcd with the finalizers of a propagation policy.
@@ -156,124 +165,134 @@ func (l *life) hasAbandonedMembers() bool {
 }
 
 func TestDeletedEtcdLeavesItsSource(t *testing.T) {
-	for name, remove := range map[string]func(*life){
-		"foreground":             func(l *life) { l.deleteEtcd(metav1.FinalizerDeleteDependents) },
-		"namespace without Etcd": (*life).deleteNamespace,
-		"full database": func(l *life) {
-			l.alterEtcd(raiseNoSpace, errors.New("database space exceeded"))
-			l.deleteEtcd()
-		},
-		"corrupt member": func(l *life) {
-			l.alterEtcd(raiseCorrupt(l.seats[0].ID), errors.New("corrupt cluster"))
-			l.deleteEtcd()
-		},
-		"stopped writes": func(l *life) {
-			l.alterEtcd(func(v *etcdclient.View) { v.Frozen = true }, errors.New("database space exceeded"))
-			l.deleteEtcd()
-		},
-		"ConfigMap that cannot be written": func(l *life) {
-			configMap := one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap())
-			configMap.OwnerReferences = nil
-			put(l.apiStore, configMap)
-			l.deleteEtcd()
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			l := newJoinedLife(t)
-			if remove(l); !l.isReleasedWithin(20) || len(l.seats) > 0 || l.hasAbandonedMembers() {
-				l.fatal("the members have not left")
-			}
-		})
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for name, remove := range map[string]func(*life){
+			"foreground":             func(l *life) { l.deleteEtcd(metav1.FinalizerDeleteDependents) },
+			"namespace without Etcd": (*life).deleteNamespace,
+			"full database": func(l *life) {
+				l.alterEtcd(raiseNoSpace, errors.New("database space exceeded"))
+				l.deleteEtcd()
+			},
+			"corrupt member": func(l *life) {
+				l.alterEtcd(raiseCorrupt(l.seats[0].ID), errors.New("corrupt cluster"))
+				l.deleteEtcd()
+			},
+			"stopped writes": func(l *life) {
+				l.alterEtcd(func(v *etcdclient.View) { v.Frozen = true }, errors.New("database space exceeded"))
+				l.deleteEtcd()
+			},
+			"ConfigMap that cannot be written": func(l *life) {
+				configMap := one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap())
+				configMap.OwnerReferences = nil
+				put(l.apiStore, configMap)
+				l.deleteEtcd()
+			},
+		} {
+			t.Run(name, func(t *testing.T) {
+				l := newJoinedLife(t, partner)
+				if remove(l); !l.isReleasedWithin(20) || len(l.seats) > 0 || l.hasAbandonedMembers() {
+					l.fatal("the members have not left")
+				}
+			})
+		}
+	})
 }
 
 func TestOnlyTheCorruptSourceMemberIsRemovedWithoutTheLock(t *testing.T) {
-	for corrupt, left := range []int{2, 3} {
-		l := newJoinedLife(t)
-		l.alterEtcd(raiseCorrupt(l.strangers[corrupt].ID), errors.New("corrupt cluster"))
-		l.mustChange(newGate(t), edits.Sources(l.source, l.source.Members[1:]...))
-		if l.passWithQuorum(10); len(l.strangers) != left {
-			l.fatal("the wrong number of source members is left")
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for corrupt, left := range []int{2, 3} {
+			l := newJoinedLife(t, partner)
+			l.alterEtcd(raiseCorrupt(l.strangers[corrupt].ID), errors.New("corrupt cluster"))
+			l.mustChange(newGate(t), edits.Sources(l.source, l.source.Members[1:]...))
+			if l.passWithQuorum(10); len(l.strangers) != left {
+				l.fatal("the wrong number of source members is left")
+			}
 		}
-	}
+	})
 }
 
 func TestOrphaningDeletionKeepsSharedMembers(t *testing.T) {
-	l := newJoinedLife(t)
-	if l.deleteEtcd(metav1.FinalizerOrphanDependents); !l.isReleasedWithin(1) || len(l.seats) != 3 || !l.hasAbandonedMembers() {
-		l.fatal("the Etcd has not gone at once, with a warning and without its members")
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		l := newJoinedLife(t, partner)
+		if l.deleteEtcd(metav1.FinalizerOrphanDependents); !l.isReleasedWithin(1) || len(l.seats) != 3 || !l.hasAbandonedMembers() {
+			l.fatal("the Etcd has not gone at once, with a warning and without its members")
+		}
+	})
 }
 
 func TestBlockedDeletionIsBounded(t *testing.T) {
-	for name, tc := range map[string]struct {
-		remove func(*life)
-		ends   bool
-	}{
-		"foreground": {func(l *life) { l.deleteEtcd(metav1.FinalizerDeleteDependents) }, true},
-		"namespace":  {(*life).deleteNamespace, true},
-		"background": {func(l *life) { l.deleteEtcd() }, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			l := newJoinedLife(t)
-			l.alterEtcd(func(*etcdclient.View) {}, etcdclient.ErrLocked)
-			if tc.remove(l); l.isReleasedWithin(39) {
-				l.fatal("the Etcd has gone before its progress deadline")
-			}
-			if l.isReleasedWithin(3) != tc.ends || l.hasAbandonedMembers() != tc.ends {
-				l.fatal("the progress deadline has the wrong effect")
-			}
-		})
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for name, tc := range map[string]struct {
+			remove func(*life)
+			ends   bool
+		}{
+			"foreground": {func(l *life) { l.deleteEtcd(metav1.FinalizerDeleteDependents) }, true},
+			"namespace":  {(*life).deleteNamespace, true},
+			"background": {func(l *life) { l.deleteEtcd() }, false},
+		} {
+			t.Run(name, func(t *testing.T) {
+				l := newJoinedLife(t, partner)
+				l.alterEtcd(func(*etcdclient.View) {}, etcdclient.ErrLocked)
+				if tc.remove(l); l.isReleasedWithin(39) {
+					l.fatal("the Etcd has gone before its progress deadline")
+				}
+				if l.isReleasedWithin(3) != tc.ends || l.hasAbandonedMembers() != tc.ends {
+					l.fatal("the progress deadline has the wrong effect")
+				}
+			})
+		}
+	})
 }
 
 func TestDeletionDuringTheJoinStopsThePods(t *testing.T) {
-	l := newJoiningLife(t)
-	l.passWithQuorum(1)
-	// An unhealthy member makes etcd refuse learners, so every agent is waiting for its turn.
-	l.seats, l.disks = nil, map[string]*played{}
-	for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
-		l.disks[string(claim.UID)] = &played{}
-	}
-	l.strangers[0].Healthy = false
-	if l.deleteEtcd(); !l.isReleasedWithin(10) {
-		l.fatal("the Etcd has not gone")
-	}
-	if *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 || len(l.memberPods()) > 0 || slices.ContainsFunc(l.members(), func(m guard.Member) bool { return m.Learner }) {
-		l.fatal("a pod can still join")
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		l := newJoiningLife(t, partner)
+		l.passWithQuorum(1)
+		// An unhealthy member makes etcd refuse learners, so every agent is waiting for its turn.
+		l.seats, l.disks = nil, map[string]*played{}
+		for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
+			l.disks[string(claim.UID)] = &played{}
+		}
+		l.strangers[0].Healthy = false
+		if l.deleteEtcd(); !l.isReleasedWithin(10) {
+			l.fatal("the Etcd has not gone")
+		}
+		if *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 || len(l.memberPods()) > 0 || slices.ContainsFunc(l.members(), func(m guard.Member) bool { return m.Learner }) {
+			l.fatal("a pod can still join")
+		}
+	})
 }
 
 // newSourceLife returns an Etcd that two members of an Etcd with the same name have joined.
-func newSourceLife(t *testing.T) *life {
+func newSourceLife(t *testing.T, partner visibility) *life {
 	l := settledLife(t, 3)
-	for _, name := range []string{"main-0", "main-1"} {
-		m := stranger(name+".main-peer.other.svc", l.members()[0].Version)
-		m.Name = name
-		l.strangers = append(l.strangers, m)
-	}
+	l.joinedBy("main", 2, partner)
 	return l
 }
 
 func TestSourceDoesNotHibernate(t *testing.T) {
-	l := newSourceLife(t)
-	if l.passWithQuorum(1); l.change(newGate(t), []edits.Edit{edits.Replicas(0)}) {
-		l.fatal("admission allows the hibernation")
-	}
-	l.edit(func(spec *v1alpha1.EtcdSpec) { spec.Replicas = new(int32(0)) })
-	l.passWithQuorum(3)
-	l.wantStatus("Hibernation is blocked.", "Set spec.replicas back to 3")
-	l.strangers = nil
-	if l.pass(); *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 {
-		l.fatal("the Etcd does not hibernate after the others have left")
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		l := newSourceLife(t, partner)
+		if l.passWithQuorum(1); l.change(newGate(t), []edits.Edit{edits.Replicas(0)}) {
+			l.fatal("admission allows the hibernation")
+		}
+		l.edit(func(spec *v1alpha1.EtcdSpec) { spec.Replicas = new(int32(0)) })
+		l.passWithQuorum(3)
+		l.wantStatus("Hibernation is blocked.", "Set spec.replicas back to 3")
+		l.strangers = nil
+		if l.pass(); *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 {
+			l.fatal("the Etcd does not hibernate after the others have left")
+		}
+	})
 }
 
 func TestSourceWithTheJoinersNameIsNotRestored(t *testing.T) {
-	l := newSourceLife(t)
-	op := l.restore(l.withBackup().add(1, nil))
-	l.passWithQuorum(1)
-	l.wantPhase(op, v1alpha1.PhasePaused, "shares its cluster")
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		l := newSourceLife(t, partner)
+		op := l.restore(l.withBackup().add(1, nil))
+		l.passWithQuorum(1)
+		l.wantPhase(op, v1alpha1.PhasePaused, "shares its cluster")
+	})
 }
 
 // loseMemberList makes every call of the manager time out.
@@ -282,20 +301,22 @@ func (l *life) loseMemberList() {
 }
 
 func TestJoinerCanBeRestoredOnceItsSourceHasLeft(t *testing.T) {
-	for name, hasLeft := range map[string]bool{"the source has left": true, "the source is listed": false} {
-		t.Run(name, func(t *testing.T) {
-			l := newJoinedLife(t)
-			if hasLeft {
-				l.strangers = nil
-			}
-			l.passWithQuorum(2)
-			l.loseMemberList()
-			l.passWithQuorum(2)
-			if blocked := guard.PlanRecovery(l.etcd(), v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore}).Blocked; (blocked == "") != hasLeft {
-				l.fatal("the plan is wrong: " + blocked)
-			}
-		})
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for name, hasLeft := range map[string]bool{"the source has left": true, "the source is listed": false} {
+			t.Run(name, func(t *testing.T) {
+				l := newJoinedLife(t, partner)
+				if hasLeft {
+					l.strangers = nil
+				}
+				l.passWithQuorum(2)
+				l.loseMemberList()
+				l.passWithQuorum(2)
+				if blocked := guard.PlanRecovery(l.etcd(), v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore}).Blocked; (blocked == "") != hasLeft {
+					l.fatal("the plan is wrong: " + blocked)
+				}
+			})
+		}
+	})
 }
 
 // addPartner stores the Etcd of the other members.
@@ -344,7 +365,7 @@ func TestUnstartedMemberDoesNotBlockHibernation(t *testing.T) {
 }
 
 func TestMembersAreAbandonedOnlyOnceTheirEtcdIsGone(t *testing.T) {
-	l := newSourceLife(t)
+	l := newSourceLife(t, invisible)
 	partner := l.addPartner()
 	l.passWithQuorum(1)
 	// This is what a source sees once its last member is removed.
@@ -361,14 +382,14 @@ func TestMembersAreAbandonedOnlyOnceTheirEtcdIsGone(t *testing.T) {
 
 func TestAdviceForAbandonedMembers(t *testing.T) {
 	for name, tc := range map[string]struct {
-		start      func(*testing.T) *life
+		start      func(*testing.T, visibility) *life
 		afterTheID string
 	}{
 		"the joiner is gone": {newSourceLife, ", and without spec.etcd.bootstrapWithExistingCluster. Once the quorum is back, delete it with --cascade=orphan and create it from its original manifest"},
 		"the source is gone": {newJoinedLife, ". If they do not, make sure that their pods are gone, and run: quorate restore etcd main -n plant --recover-quorum"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := tc.start(t)
+			l := tc.start(t, invisible)
 			partner := l.addPartner()
 			l.passWithQuorum(1)
 			l.drop(partner)

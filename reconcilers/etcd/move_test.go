@@ -37,9 +37,10 @@ func newMove(t *testing.T) move {
 	return m
 }
 
-func newMoveTarget(t *testing.T) move {
+func newMoveTarget(t *testing.T, partner visibility) move {
 	m := newMove(t)
 	m.joins(3, "3.6.16")
+	m.shareWith("source", partner)
 	for i, s := range m.strangers {
 		m.strangers[i].PeerURLs = append(m.strangers[i].PeerURLs, "https://"+s.Name)
 	}
@@ -47,21 +48,12 @@ func newMoveTarget(t *testing.T) move {
 	return m
 }
 
-// newMoveSource returns an Etcd that has been joined by members whose client URLs it does not know.
-func newMoveSource(t *testing.T, joined int) move {
+// newMoveSource returns an Etcd that has been joined by so many members.
+func newMoveSource(t *testing.T, joined int, partner visibility) move {
 	m := newMove(t)
 	m.advertise("old")
 	m.run(8)
-	for i := range joined {
-		m.strangers = append(m.strangers, stranger(fmt.Sprint("moved-", i), "3.6.16"))
-	}
-	m.alterEtcd(func(v *etcdclient.View) {
-		for i := len(m.seats); i < len(v.Members); i++ {
-			other := &v.Members[i]
-			other.Healthy, other.Leader, v.ClientURLs[other.ID] = false, false, nil
-			v.Unlocated, v.Complaints[other.ID] = append(v.Unlocated, other.Name), etcdclient.UnknownAddress
-		}
-	}, nil)
+	m.joinedBy("moved", joined, partner)
 	m.run(1)
 	return m
 }
@@ -165,44 +157,55 @@ func TestPeerURLsAreAddedAndRemoved(t *testing.T) {
 }
 
 func TestPeerURLsStayWhileOthersNeedThem(t *testing.T) {
-	m := newMoveSource(t, 2)
-	m.advertise("")
-	m.run(5)
-	m.wantAdvertised("old", 3)
-	m.wantError(v1alpha1.ErrPeerURLs, "Put them back")
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		m := newMoveSource(t, 2, partner)
+		m.advertise("")
+		m.run(5)
+		m.wantAdvertised("old", 3)
+		m.wantError(v1alpha1.ErrPeerURLs, "Put them back")
+	})
 }
 
 func TestPeerURLsOfALearnerAreCorrected(t *testing.T) {
-	m := newMoveTarget(t)
-	m.run(1)
-	first := m.seats[0].ID
-	m.diskOf(0).frozenPod = m.pod(0).UID
-	m.advertise("corrected")
-	m.run(20)
-	if m.wantAdvertised("corrected", 3); m.seat(0).ID == first {
-		m.fatal("the learner has not joined again")
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		m := newMoveTarget(t, partner)
+		m.run(1)
+		first := m.seats[0].ID
+		m.diskOf(0).frozenPod = m.pod(0).UID
+		m.advertise("corrected")
+		m.run(20)
+		if m.wantAdvertised("corrected", 3); m.seat(0).ID == first {
+			m.fatal("the learner has not joined again")
+		}
+	})
 }
 
 func TestMoveToANamesakeIsRefused(t *testing.T) {
-	m := newMoveTarget(t)
-	m.strangers[1].Name, m.strangers[1].PeerURLs = "main-1", []string{m.names.PeerURL("main-1"), "https://m1.old.example.com:2380"}
-	m.run(3)
-	if m.wantError(v1alpha1.ErrSourceNotReady, "another name or in another namespace"); len(m.memberPods()) > 0 {
-		m.fatal("a pod has started")
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		m := newMoveTarget(t, partner)
+		m.strangers[1].Name, m.strangers[1].PeerURLs = "main-1", []string{m.names.PeerURL("main-1"), "https://m1.old.example.com:2380"}
+		m.run(3)
+		if m.wantError(v1alpha1.ErrSourceNotReady, "another name or in another namespace"); len(m.memberPods()) > 0 {
+			m.fatal("a pod has started")
+		}
+		m.advertise("")
+		m.run(1)
+		m.wantError(v1alpha1.ErrSourceNotReady, "Its members have the same DNS names")
+	})
 }
 
 func TestMoveReportsABrokenLink(t *testing.T) {
-	for joined, code := range map[int]v1alpha1.ErrorCode{2: v1alpha1.ErrPeerURLs, 3: v1alpha1.ErrListMembers} {
-		m := newMoveSource(t, joined)
-		m.setLink(false)
-		m.run(2)
-		m.wantError(code, "link between")
-		m.setLink(true)
-		m.run(3)
-		m.wantReady()
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for joined, code := range map[int]v1alpha1.ErrorCode{2: v1alpha1.ErrPeerURLs, 3: v1alpha1.ErrListMembers} {
+			m := newMoveSource(t, joined, partner)
+			m.setLink(false)
+			m.run(2)
+			m.wantError(code, "link between")
+			m.setLink(true)
+			m.run(3)
+			m.wantReady()
+		}
+	})
 }
 
 // The link breaks before each step of a deletion in turn, and for longer than the progress deadline.
@@ -210,75 +213,83 @@ func TestMoveKeepsTheQuorumThroughADeletion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	for side, start := range map[string]func(*testing.T) move{
-		"source": func(t *testing.T) move { return newMoveSource(t, 3) },
-		"target": func(t *testing.T) move { m := newMoveTarget(t); m.run(10); return m },
-	} {
-		for steps := range 9 {
-			t.Run(fmt.Sprint(side, steps), func(t *testing.T) {
-				m := start(t)
-				m.deleteEtcd(metav1.FinalizerDeleteDependents)
-				if m.run(steps); steps == 8 && len(m.seats) > 0 {
-					m.fatal("the members have not left over a working link")
-				}
-				m.setLink(false)
-				m.run(45)
-				m.setLink(true)
-				if m.run(20); !m.isReleased() || len(m.seats) > 0 {
-					m.fatal("the Etcd has not gone, or has left members behind")
-				}
-			})
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for side, start := range map[string]func(*testing.T) move{
+			"source": func(t *testing.T) move { return newMoveSource(t, 3, partner) },
+			"target": func(t *testing.T) move { m := newMoveTarget(t, partner); m.run(10); return m },
+		} {
+			for steps := range 9 {
+				t.Run(fmt.Sprint(side, steps), func(t *testing.T) {
+					m := start(t)
+					m.deleteEtcd(metav1.FinalizerDeleteDependents)
+					if m.run(steps); steps == 8 && len(m.seats) > 0 {
+						m.fatal("the members have not left over a working link")
+					}
+					m.setLink(false)
+					m.run(45)
+					m.setLink(true)
+					if m.run(20); !m.isReleased() || len(m.seats) > 0 {
+						m.fatal("the Etcd has not gone, or has left members behind")
+					}
+				})
+			}
 		}
-	}
+	})
 }
 
 // Agents join and promote without the manager, and a namesake's members have the same names, so the last list proves nothing.
 func TestMoveDeletionDoesNotRelyOnTheLastList(t *testing.T) {
-	for name, outdate := range map[string]func([]v1alpha1.EtcdMember) []v1alpha1.EtcdMember{
-		"before the join": func(all []v1alpha1.EtcdMember) []v1alpha1.EtcdMember {
-			return slices.DeleteFunc(all, func(m v1alpha1.EtcdMember) bool { return strings.HasPrefix(m.Name, "main-") })
-		},
-		"of namesakes": func([]v1alpha1.EtcdMember) []v1alpha1.EtcdMember {
-			return []v1alpha1.EtcdMember{{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter}}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := newMoveTarget(t)
-			m.run(10)
-			m.setLink(false)
-			e := m.etcd()
-			e.Status.Members = outdate(e.Status.Members)
-			put(m.apiStore, e)
-			m.deleteEtcd()
-			if m.run(45); m.isReleased() {
-				m.fatal("the Etcd has abandoned its voters")
-			}
-		})
-	}
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for name, outdate := range map[string]func([]v1alpha1.EtcdMember) []v1alpha1.EtcdMember{
+			"before the join": func(all []v1alpha1.EtcdMember) []v1alpha1.EtcdMember {
+				return slices.DeleteFunc(all, func(m v1alpha1.EtcdMember) bool { return strings.HasPrefix(m.Name, "main-") })
+			},
+			"of namesakes": func([]v1alpha1.EtcdMember) []v1alpha1.EtcdMember {
+				return []v1alpha1.EtcdMember{{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter}}
+			},
+		} {
+			t.Run(name, func(t *testing.T) {
+				m := newMoveTarget(t, partner)
+				m.run(10)
+				m.setLink(false)
+				e := m.etcd()
+				e.Status.Members = outdate(e.Status.Members)
+				put(m.apiStore, e)
+				m.deleteEtcd()
+				if m.run(45); m.isReleased() {
+					m.fatal("the Etcd has abandoned its voters")
+				}
+			})
+		}
+	})
 }
 
 func TestMoveCanBeGivenUp(t *testing.T) {
-	for _, joined := range []int{2, 3} {
-		m := newMoveSource(t, joined)
-		m.setLink(false)
-		m.deleteEtcd()
-		if m.run(45); joined == 3 {
-			m.wantStatus("unset spec.etcd.additionalAdvertisePeerURLs")
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for _, joined := range []int{2, 3} {
+			m := newMoveSource(t, joined, partner)
+			m.setLink(false)
+			m.deleteEtcd()
+			if m.run(45); joined == 3 {
+				m.wantStatus("unset spec.etcd.additionalAdvertisePeerURLs")
+			}
+			m.advertise("")
+			if m.run(1); !m.isReleased() {
+				m.fatal("the Etcd has not gone")
+			}
 		}
-		m.advertise("")
-		if m.run(1); !m.isReleased() {
-			m.fatal("the Etcd has not gone")
-		}
-	}
+	})
 }
 
 func TestMoveReportsBrokenPeerPortsOfHealthyMembers(t *testing.T) {
-	m := newMoveTarget(t)
-	m.run(10)
-	m.r.agents = move{life: m.life, unreached: m.strangers[0].ID}
-	m.run(1)
-	m.wantError(v1alpha1.ErrPeerURLs, "link between")
-	m.wantStatus(string(etcdclient.FormatID(m.strangers[0].ID)), "etcdctl member remove")
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		m := newMoveTarget(t, partner)
+		m.run(10)
+		m.r.agents = move{life: m.life, unreached: m.strangers[0].ID}
+		m.run(1)
+		m.wantError(v1alpha1.ErrPeerURLs, "link between")
+		m.wantStatus(string(etcdclient.FormatID(m.strangers[0].ID)), "etcdctl member remove")
+	})
 }
 
 // The link breaks before each step of the move in turn.
@@ -286,21 +297,23 @@ func TestMoveEndsDespiteABrokenLink(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	for cut := range 18 {
-		m := newMoveTarget(t)
-		for step := range 35 {
-			if step == cut {
-				m.setLink(false)
-				m.run(10)
-				m.setLink(true)
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		for cut := range 18 {
+			m := newMoveTarget(t, partner)
+			for step := range 35 {
+				if step == cut {
+					m.setLink(false)
+					m.run(10)
+					m.setLink(true)
+				}
+				if m.run(1); m.isReady() {
+					m.edit(func(spec *v1alpha1.EtcdSpec) { spec.Etcd.BootstrapWithExistingCluster = nil })
+				}
 			}
-			if m.run(1); m.isReady() {
-				m.edit(func(spec *v1alpha1.EtcdSpec) { spec.Etcd.BootstrapWithExistingCluster = nil })
+			m.wantAdvertised("new", 3)
+			if m.wantReady(); len(m.strangers) > 0 {
+				m.fatal("source members are left")
 			}
 		}
-		m.wantAdvertised("new", 3)
-		if m.wantReady(); len(m.strangers) > 0 {
-			m.fatal("source members are left")
-		}
-	}
+	})
 }

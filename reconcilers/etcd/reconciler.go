@@ -116,6 +116,7 @@ func (f *features) steps() []holdableStep {
 		step("restart removed pods", f.membership.RestartPossiblyRemoved), // Without a list, only a new agent can tell.
 		step("adopt later cluster", f.adoptLaterCluster),                  // Its volumes would otherwise count as unknown.
 		step("record disks", f.volumes.RecordDisks),                       // A recovery is planned from them.
+		step("record other side", f.membership.RecordForeignMembers),      // It asks the agents that have reported a log.
 		step("check Secrets", f.holdUnsafeSecrets),                        // Later steps would give them to pods.
 
 		// Recover. While the cluster is being replaced, no later step runs.
@@ -201,6 +202,7 @@ func (f *features) pausedSteps() cycle.Steps {
 		{"read CAs", f.observe.ReadTrustedCAs},
 		{"read members", f.observe.ReadMembers},
 		{"record disks", f.volumes.RecordDisks},
+		{"record other side", f.membership.RecordForeignMembers},
 		{"replace cluster", f.recovery.ReplaceCluster}, // It refuses operations, so that none starts by surprise later.
 		{"retain volumes", f.volumes.RetainVolumes},
 		{"compare data", f.integrity.CompareData},
@@ -217,6 +219,7 @@ func (f *features) deletionSteps() cycle.Steps {
 		{"read members", f.observe.ReadMembers},
 		{"restart removed pods", f.membership.RestartPossiblyRemoved}, // An Etcd whose members were removed may go at once.
 		{"leave", f.leaveAndRemoveFinalizer},                          // A shared cluster must not keep dead voters.
+		{"hold drains", f.workload.HoldDrains},                        // Leaving can take as long as the link is broken.
 	}
 }
 

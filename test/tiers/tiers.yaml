@@ -71,7 +71,10 @@ packages:
       TestManualOfCancelingAMove: 8
       TestManualOfMoving: 9
       TestManualOfMovingFromMachines: 8
+      TestMoveOfTheOldestEtcd: 9
       TestMoveOverABreakingLink: 14
+      TestSourceIsLost: 9
+      TestTargetIsLost: 9
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
 

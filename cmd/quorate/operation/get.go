@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
 )
@@ -89,6 +90,7 @@ func describe(o client.Object) ([][2]string, []metav1.Condition) {
 		}
 	} else {
 		out = append(out, [2]string{"Without", strings.Join(op.Spec.Without, ", ")})
+		out = append(out, [2]string{"Without foreign", guard.JoinIDs(op.Spec.WithoutForeign)})
 	}
 	if r := op.Spec.Restore; r != nil {
 		out = append(out, [2]string{"Snapshot", string(r.Snapshot)}, [2]string{"Restores", targetText(r.Target)}, [2]string{"Backup", r.BackupRef.Name})

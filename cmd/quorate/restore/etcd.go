@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,7 +25,8 @@ with that state, while the members keep running.
 
 With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
 from its most up-to-date surviving member. Use --without for each member whose node
-will stay powered off. The Etcd's Quorate condition has the complete command.
+will stay powered off. If the other side of a migration is lost, give its members up
+with --without-foreign. The Etcd's Quorate condition has the complete command.
 
 The command prints a plan, asks for confirmation and for the name of the Etcd, and
 creates an EtcdOperation, which the controller carries out. It requires --override
@@ -64,9 +66,23 @@ func newEtcdCommand(version string) *cobra.Command {
 		},
 	}
 	o.addFlags(cmd, "backup", "recover-quorum", "without", "override", "follow")
-	cmd.Flag("without").Usage = "Name of a member that is permanently lost. Its node must stay powered off. Can be repeated."
+	cmd.Flag("without").Usage = "Name of a member of this Etcd that is permanently lost. Its node must stay powered off. " +
+		"If the member is unreachable, its PVC is deleted. Can be repeated."
+	cmd.Flags().Func("without-foreign", "The `IDs` of all members on the lost side of a shared cluster, separated by commas. "+
+		"They must stay powered off. Can be repeated.", o.addForeignIDs)
 	o.flags.AddFlags(cmd.Flags())
 	return cmd
+}
+
+func (o *options) addForeignIDs(list string) error {
+	for text := range strings.SplitSeq(list, ",") {
+		number, err := strconv.ParseUint(strings.TrimSpace(text), 16, 64)
+		if err != nil || number == 0 {
+			return fmt.Errorf("%q is not a member ID; the Etcd's status.foreignMembers lists the IDs", text)
+		}
+		o.withoutForeign = append(o.withoutForeign, v1alpha1.HexID(strconv.FormatUint(number, 16)))
+	}
+	return nil
 }
 
 // etcdResult is the JSON and YAML output.
@@ -103,7 +119,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	l := o.livePart
 	plan, err := operate.PlanEtcd(ctx, kube, e, operate.EtcdRequest{
 		RecoverQuorum: o.recoverQuorum, Backup: l.backup, Snapshot: l.snapshot, Target: l.target, WithoutUndo: l.withoutUndo, Without: o.recoverPart.without,
-		WriteStopDeadline: l.writeStopDeadline,
+		WithoutForeign: o.withoutForeign, WriteStopDeadline: l.writeStopDeadline,
 	})
 	if err != nil {
 		return err

@@ -9,19 +9,21 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/restore"
 )
 
 type options struct {
-	flags         *genericclioptions.ConfigFlags
-	live, recover bool
-	etcd          string
-	recoverQuorum bool
-	livePart      liveOptions
-	recoverPart   recoverOptions
-	target        *cli.TargetFlags
-	output        string
+	withoutForeign []v1alpha1.HexID
+	flags          *genericclioptions.ConfigFlags
+	live, recover  bool
+	etcd           string
+	recoverQuorum  bool
+	livePart       liveOptions
+	recoverPart    recoverOptions
+	target         *cli.TargetFlags
+	output         string
 
 	// restoreFlags defines the flags of all three kinds of restore. Each subcommand picks its own.
 	restoreFlags *pflag.FlagSet

@@ -67,6 +67,20 @@ func (a *application) switchTo(e realnode.Etcd) {
 	}
 }
 
+// resumeAt continues after a recovery, whose compaction makes every watcher list the keys again.
+func (a *application) resumeAt(e realnode.Etcd) {
+	a.t.Helper()
+	a.disconnect()
+	r, err := connect(a.t, e).Get(within(a.t, limit), prefix, clientv3.WithPrefix())
+	must(a.t, err)
+	for _, kv := range r.Kvs {
+		a.watched[string(kv.Key)] = kv.ModRevision
+	}
+	a.watchedUpTo = r.Header.Revision
+	a.switchTo(e)
+	a.awaitWrites("the recovery")
+}
+
 func connect(t *testing.T, e realnode.Etcd) *clientv3.Client {
 	t.Helper()
 	c, err := e.Connect(within(t, limit))

@@ -24,7 +24,7 @@ const (
 	buildTimeout = 90 * time.Minute
 	// limit bounds what a test waits for at once.
 	limit = 6 * time.Minute
-	minor = "3.7"
+	minor = "3.6"
 )
 
 var (

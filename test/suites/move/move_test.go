@@ -137,7 +137,20 @@ func awaitVoters(t *testing.T, e realnode.Etcd, want int) {
 }
 
 func TestManualOfMoving(t *testing.T) {
-	source, target := newSides(t, "manual")
+	source, target := newSidesOf(t, "manual", "3.7")
+	followManual(source, target, source.decommission)
+}
+
+// The source's namespace is deleted before its manager can know that the members were removed.
+func TestMoveOfTheOldestEtcd(t *testing.T) {
+	source, target := newSidesOf(t, "oldest", "3.5")
+	followManual(source, target, func() {
+		awaitVoters(t, target.with(target.credentials(rootSecret)), replicas)
+		source.kubectl("delete namespace " + source.Namespace)
+	})
+}
+
+func followManual(source, target *side, deleteSource func()) {
 	app := source.start(false)
 	source.advertise()
 	app.wantNoDowntime("advertising the URLs")
@@ -150,7 +163,7 @@ func TestManualOfMoving(t *testing.T) {
 	app.wantNoDowntime("switching the clients")
 
 	target.removeField("bootstrapWithExistingCluster")
-	source.decommission()
+	deleteSource()
 	target.awaitReady(replicas)
 	app.wantNoDowntime("removing the source")
 

@@ -32,6 +32,7 @@ type side struct {
 	realnode.Etcd
 	t       *testing.T
 	context string
+	version string
 	// addresses are those of the members' load balancers.
 	addresses []string
 }
@@ -40,8 +41,20 @@ func newSides(t *testing.T, namespace string) (source, target *side) {
 	return newSide(t, "old", namespace, "orders"), newSide(t, "new", namespace, "orders-moved")
 }
 
+// newSidesOf is newSides with another minor version of etcd.
+func newSidesOf(t *testing.T, namespace, minor string) (source, target *side) {
+	source, target = newSides(t, namespace)
+	for _, s := range []*side{source, target} {
+		var err error
+		s.version, err = s.Cluster.LoadEtcd(within(t, buildTimeout), minor)
+		must(t, err)
+	}
+	return source, target
+}
+
 func newSide(t *testing.T, kubeContext, namespace, name string) *side {
 	s := &side{Etcd: realnode.Etcd{Cluster: clusters[kubeContext], Namespace: namespace, Name: name}, t: t, context: kubeContext}
+	s.version = version
 	s.kubectl("create namespace " + namespace)
 	s.expose()
 	var following sync.WaitGroup
@@ -101,7 +114,7 @@ func (s *side) kubectl(args string) string {
 // create applies an Etcd, fitted to the only node and its image.
 func (s *side) create(manifest string) {
 	s.t.Helper()
-	manifest = strings.Replace(manifest, "\n  etcd:\n", "\n  pod: {antiAffinity: Preferred}\n  etcd:\n    version: "+version+"\n", 1)
+	manifest = strings.Replace(manifest, "\n  etcd:\n", "\n  pod: {antiAffinity: Preferred}\n  etcd:\n    version: "+s.version+"\n", 1)
 	s.kubectl("apply -f - <<'END'\n" + manifest + "END")
 }
 

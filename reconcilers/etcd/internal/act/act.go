@@ -1,5 +1,5 @@
 // Package act makes every destructive call of the Etcd controller: it removes members, moves the
-// leader, deletes and evicts pods, and deletes PVCs and the StatefulSet. It enforces five rules, so
+// leader, deletes and evicts pods, and deletes PVCs and the StatefulSet. It enforces six rules, so
 // that no feature has to remember them:
 //
 //   - Nothing is destroyed during a restore of the Kubernetes cluster.
@@ -8,6 +8,7 @@
 //   - No pod is stopped whose Terminating PVC holds data that is still needed.
 //   - No healthy pod is stopped, and no healthy member replaced, unless its successor can start.
 //   - While the members have different data, none that may have the only good copy is restarted or removed.
+//   - No voter is restarted that a shared cluster needs, even if only because the other side may evict a pod.
 //
 // The linter rejects such calls in the controller's other packages.
 package act

@@ -22,20 +22,45 @@ func WantsPDB(s *state.Observed) bool {
 	return mode != v1alpha1.BudgetDisabled && (mode != v1alpha1.BudgetUnlessSingleMember || max(s.Recorded().Size(), s.Replicas()) > 1)
 }
 
-// PDB keeps a quorum of the requested size available. While the members have different data it keeps all of
-// them available, because a member that is away for long receives the leader's database.
-func PDB(s *state.Observed) *policyv1.PodDisruptionBudget {
+// budget counts the pods that have to stay available.
+type budget struct {
+	// alone is enough for a quorum of the Etcd's own size, and shared for that of a shared cluster too.
+	alone, shared int
+	// all allows no eviction.
+	all int
+}
+
+func budgetOf(s *state.Observed) budget {
 	size := max(s.Recorded().Size(), s.Replicas())
 	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() || s.IsPaused() { // A scale-out waits for these to end.
 		size = s.Recorded().Size()
 	}
-	needed := guard.Quorum(size) + unreliablePods(s)
-	if !s.Etcd.Status.Repair.DataDisputed {
+	unreliable := unreliablePods(s)
+	alone := guard.Quorum(size) + unreliable
+	all := max(size, len(s.Pods), alone)
+	return budget{alone: alone, shared: min(all, max(alone, state.OwnVotersNeeded(s)+unreliable)), all: all}
+}
+
+// DrainsWaitForOtherSide reports whether the PDB would allow an eviction, were it not for the other side of a shared cluster.
+func DrainsWaitForOtherSide(s *state.Observed) bool {
+	b, available := budgetOf(s), availablePods(s)
+	return b.alone < available && available <= b.shared
+}
+
+// PDB keeps a quorum of the requested size available, and in a shared cluster also the voters that the other side lacks. While the
+// members have different data it keeps all of them available, because a member that is away for long receives the leader's database.
+func PDB(s *state.Observed) *policyv1.PodDisruptionBudget {
+	b := budgetOf(s)
+	needed, despiteOverride := b.shared, b.alone
+	switch {
+	case s.Etcd.Status.Repair.DataDisputed:
+		needed, despiteOverride = b.all, b.shared
+	case b.shared == b.alone:
 		return render.PDB(s.Names, needed)
 	}
 	// A lower minAvailable would let any pod go, so an overridden pod is left out of the budget instead.
-	exempt := exemptPods(s, needed)
-	pdb := render.PDB(s.Names, max(size, len(s.Pods), needed)-len(exempt))
+	exempt := exemptPods(s, despiteOverride)
+	pdb := render.PDB(s.Names, min(needed, b.all-len(exempt)))
 	if len(exempt) > 0 {
 		pdb.Spec.Selector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: appsv1.StatefulSetPodNameLabel, Operator: metav1.LabelSelectorOpNotIn, Values: exempt}}
 	}
@@ -44,12 +69,7 @@ func PDB(s *state.Observed) *policyv1.PodDisruptionBudget {
 
 // exemptPods names the pods whose protection a user has overridden, as far as the needed number stays available without them.
 func exemptPods(s *state.Observed, needed int) (names []string) {
-	spare := -needed
-	for i := range render.MaxOrdinals {
-		if isAvailable(s.Pod(i)) {
-			spare++
-		}
-	}
+	spare := availablePods(s) - needed
 	for i := range render.MaxOrdinals {
 		switch pod := s.Pod(i); {
 		case pod == nil || pod.Annotations[v1alpha1.AnnotationSkipProtection] != "true":
@@ -60,6 +80,15 @@ func exemptPods(s *state.Observed, needed int) (names []string) {
 		}
 	}
 	return names
+}
+
+func availablePods(s *state.Observed) (count int) {
+	for i := range render.MaxOrdinals {
+		if isAvailable(s.Pod(i)) {
+			count++
+		}
+	}
+	return count
 }
 
 // isAvailable reports whether Kubernetes counts a pod towards a budget.

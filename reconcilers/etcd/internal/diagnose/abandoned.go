@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
@@ -15,6 +16,14 @@ import (
 func hasAbandonedMembers(s *state.Observed) bool {
 	c := s.Condition(v1alpha1.ConditionClusterShared)
 	return c != nil && c.Reason == v1alpha1.ReasonMembersAbandoned
+}
+
+// foreignToGiveUp returns the members that an advised command names. Abandoned members need no flag, which an older CLI would reject.
+func foreignToGiveUp(s *state.Observed) []v1alpha1.HexID {
+	if hasAbandonedMembers(s) && s.JoiningSource() == nil {
+		return nil
+	}
+	return guard.ForeignIDs(s.Etcd, v1alpha1.MemberUnreachable, v1alpha1.MemberReachabilityUnknown)
 }
 
 // AbandonedMembers describes the members that another Etcd has left in the cluster, and how to get rid of them.
@@ -27,17 +36,15 @@ func AbandonedMembers(s *state.Observed) string {
 				names, ids = append(names, m.Label()), append(ids, string(etcdclient.FormatID(m.ID)))
 			}
 		}
-		return fmt.Sprintf("%s. The cluster still lists %s. Run etcdctl member remove for each of these IDs: %s.", cause, conditions.List(names, 5), strings.Join(ids, ", "))
+		return fmt.Sprintf("%s. The cluster still lists %s. Check that their pods are gone for good. Run etcdctl member remove for each of these IDs: %s.",
+			cause, conditions.List(names, 5), strings.Join(ids, ", "))
 	}
-	for _, m := range s.Etcd.Status.Members {
-		if _, own := s.Names.Ordinal(m.Name); !own && m.Name != "" {
-			names = append(names, m.Name)
-		}
+	for _, m := range s.Etcd.Status.ForeignMembers {
+		names = append(names, cmp.Or(m.Name, string(m.ID)))
 	}
-	otherwise := "make sure that their pods are gone, and run: " + shell.Command("quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, "--recover-quorum", "--override", "--follow")
-	if s.JoiningSource() != nil { // guard.PlanRecovery refuses an Etcd that is still joining.
-		otherwise = CreateFromBackup
-	}
+	args := []string{"quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, "--recover-quorum"}
+	args = append(args, guard.ExclusionFlags(v1alpha1.EtcdOperationSpec{WithoutForeign: foreignToGiveUp(s)})...)
+	otherwise := "make sure that their pods are gone, and run: " + shell.Command(append(args, "--override", "--follow")...)
 	adopt := "create that Etcd again with spec.storage.adoptClusterID set to " + string(s.Etcd.Status.ClusterID)
 	if len(s.Etcd.Status.SourceEndpoints) == 0 {
 		// The other Etcd was the joiner. It cannot join without a quorum, and until one of the two names

@@ -64,8 +64,10 @@ func DescribeUnhealthy(s *state.Observed) string {
 func OtherCluster(s *state.Observed) string {
 	text := "A different etcd cluster responds at this Etcd's endpoints (" + CallFailure(s.ViewErr.Error()) + "), so Quorate does not change the membership. " +
 		"Make sure that Service " + s.Names.ClientService() + " routes to this Etcd's pods"
-	if s.Names.Settings().BootstrapWithExistingCluster != nil {
-		text += ", and spec.etcd.bootstrapWithExistingCluster.clientEndpoints to the cluster that it joined"
+	if state.Source(s) != nil {
+		text += ", and spec.etcd.bootstrapWithExistingCluster.clientEndpoints to the cluster that it joined. " +
+			"If that cluster was recreated without its data, stop it, so that this Etcd can be recovered. " +
+			"If it was recovered or restored, it has continued without this Etcd"
 	}
 	return text + "."
 }
@@ -90,9 +92,13 @@ func IsDecommissioned(s *state.Observed) bool {
 		return s.IsMigrationSource() && len(s.OwnMembers(0)) == 0
 	}
 	ordinals, isSource := s.LastListed()
-	return WasDecommissioned(s) || isSource && !slices.ContainsFunc(ordinals, func(i int) bool {
-		return s.Pod(i) == nil || AgentResult(s.Pod(i)).Cause != agent.CausePermanentlyRemoved
-	})
+	return WasDecommissioned(s) || isSource && !slices.ContainsFunc(ordinals, func(i int) bool { return !isRemoved(s, i) })
+}
+
+// isRemoved reports whether the agent of an ordinal says that its member was removed.
+func isRemoved(s *state.Observed, ordinal int) bool {
+	pod := s.Pod(ordinal)
+	return pod != nil && AgentResult(pod).Cause == agent.CausePermanentlyRemoved || slices.Contains(s.Removed, ordinal)
 }
 
 // WasDecommissioned reports whether the status already says that the Etcd is decommissioned.

@@ -42,15 +42,17 @@ func NextStep(s *state.Observed) Advice {
 		return Advice{}
 	}
 	l := countLosses(s)
-	without, crashing := l.gone, []string(nil)
-	if canRegainQuorum(s.Etcd, without) {
+	order := v1alpha1.EtcdOperationSpec{
+		Kind: v1alpha1.OperationRecoverQuorum, Without: slices.Concat(l.gone, l.removed), WithoutForeign: foreignToGiveUp(s),
+	}
+	var crashing []string
+	if canRegainQuorum(s.Etcd, order) {
 		// A crashing member may have the newest log, so it is excluded only if nothing else helps.
-		without, crashing = slices.Concat(l.gone, l.crashing), l.crashing
-		if canRegainQuorum(s.Etcd, without) || len(l.intact)+len(l.silent) == 0 {
+		order.Without, crashing = append(order.Without, l.crashing...), l.crashing
+		if canRegainQuorum(s.Etcd, order) || len(l.intact)+len(l.silent) == 0 {
 			return Advice{}
 		}
 	}
-	order := v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, Without: without}
 	way, flag := "to recover from the surviving members", "--recover-quorum"
 	var first []string
 	if len(l.unverified) > 0 {
@@ -74,8 +76,12 @@ func NextStep(s *state.Observed) Advice {
 		first = append(first, "Nothing is lost if the pods of "+strings.Join(l.unscheduled, ", ")+" can be scheduled, for example by uncordoning or adding nodes")
 	}
 	transition := ""
+	if len(order.WithoutForeign) > 0 {
+		first, transition = append(first, "Nothing is lost if the other side's members return: "+guard.DescribeForeign(s.Etcd, order.WithoutForeign),
+			"If they will not return, make sure that they are powered off, because Quorate cannot tell a lost side from a broken link"), "Then, "
+	}
 	if len(l.gone) > 0 {
-		if order.Kind == v1alpha1.OperationRestore || !canRegainQuorum(s.Etcd, nil) {
+		if order.Kind == v1alpha1.OperationRestore || !canRegainQuorum(s.Etcd, v1alpha1.EtcdOperationSpec{}) {
 			first = append(first, "Bring the nodes of "+strings.Join(l.gone, ", ")+" back if you can, because their volumes may have the newest data")
 		}
 		first, transition = append(first, "If the nodes of "+strings.Join(l.gone, ", ")+" will not return, make sure that they are powered off"), "Then, "
@@ -89,7 +95,7 @@ func NextStep(s *state.Observed) Advice {
 		return strings.TrimSpace(Sentences(first...) + " " + strings.ToUpper(last[:1]) + last[1:])
 	}
 
-	if len(without) == len(s.Etcd.Status.Disks) {
+	if len(order.Without) == len(s.Etcd.Status.Disks) {
 		return Advice{Text: conclude(CreateFromBackup)}
 	}
 	if blocked := guard.PlanRecovery(whenAgentsRespond(s.Etcd, l.silent), order).Blocked; blocked != "" {
@@ -99,9 +105,7 @@ func NextStep(s *state.Observed) Advice {
 	if order.Kind == v1alpha1.OperationRestore {
 		args = append(args, s.RestoreFlags...)
 	}
-	for _, name := range without {
-		args = append(args, "--without", name)
-	}
+	args = append(args, guard.ExclusionFlags(order)...)
 	if order.Kind == v1alpha1.OperationRestore && s.RestoreObstacle != "" {
 		return Advice{Text: conclude(fmt.Sprintf("%s, choose the data first. %s. Add your choice to this command: %s",
 			way, s.RestoreObstacle, shell.Command(append(args, "--plan")...)))}
@@ -125,6 +129,8 @@ type losses struct {
 	unscheduled []string
 	// damaged have an unreadable log. unverified are those of them that a person can allow to start.
 	damaged, unverified []string
+	// removed were taken out of a shared cluster by its other side, and their agents have ended.
+	removed []string
 }
 
 func countLosses(s *state.Observed) (l losses) {
@@ -135,6 +141,8 @@ func countLosses(s *state.Observed) (l losses) {
 		ordinal, _ := s.Names.Ordinal(d.Name)
 		isRetained := slices.ContainsFunc(s.Etcd.Status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool { return v.Member == d.Name })
 		switch pod := s.Pod(ordinal); {
+		case s.IsShared() && isRemoved(s, ordinal):
+			l.removed = append(l.removed, d.Name)
 		case d.State == v1alpha1.DiskLog && pod != nil && EtcdCrash(s, pod) != "" && MayBeDamaged(pod):
 			l.crashing = append(l.crashing, d.Name)
 		case d.State == v1alpha1.DiskLog:
@@ -160,8 +168,8 @@ func countLosses(s *state.Observed) (l losses) {
 	return l
 }
 
-func canRegainQuorum(e *v1alpha1.Etcd, without []string) bool {
-	left, voters := guard.VotersLeft(e, without)
+func canRegainQuorum(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) bool {
+	left, voters := guard.VotersKept(e, order)
 	return left >= guard.Quorum(voters)
 }
 

@@ -48,7 +48,7 @@ func NoMemberList(s *state.Observed) string {
 	case enough:
 		cause = whyRunningMembersFail(s, c)
 	}
-	if s.Names.HasAdditionalPeerURLs() && s.IsShared() {
+	if s.IsShared() && (s.Names.HasAdditionalPeerURLs() || len(guard.ForeignIDs(s.Etcd, v1alpha1.MemberUnreachable)) > 0) {
 		summary += " The cluster also has members outside this Etcd. " + CheckLink
 	}
 	return Sentences(summary, cause, strings.Join(problems, "; "), Sentences(remedies...))

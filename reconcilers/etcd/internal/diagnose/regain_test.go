@@ -19,7 +19,7 @@ func TestBareMajorityCanRegainTheQuorum(t *testing.T) {
 				}
 				e.Status.Disks = append(e.Status.Disks, disk)
 			}
-			if got := canRegainQuorum(e, nil); got != (2*intact > voters) {
+			if got := canRegainQuorum(e, v1alpha1.EtcdOperationSpec{}); got != (2*intact > voters) {
 				t.Errorf("%d of %d volumes are intact: got %t", intact, voters, got)
 			}
 		}

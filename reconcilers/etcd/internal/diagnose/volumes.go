@@ -23,7 +23,7 @@ import (
 // quorum can still come back.
 func LostVolumes(s *state.Observed) string {
 	disks := s.Etcd.Status.Disks
-	if len(disks) == 0 || canRegainQuorum(s.Etcd, nil) || s.MayShareCluster() {
+	if len(disks) == 0 || canRegainQuorum(s.Etcd, v1alpha1.EtcdOperationSpec{}) || s.MayShareCluster() {
 		return ""
 	}
 	var lost []string

@@ -14,7 +14,9 @@ import (
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/base/parallel"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -68,6 +70,7 @@ func (o *Observer) RefreshMembers(ctx context.Context) {
 	if s.View, s.ViewErr = o.Remote.ListMembers(ctx); s.ViewErr != nil {
 		logWhile(v1alpha1.ConditionQuorate).Info("cannot list the members", "why", s.ViewErr.Error())
 		o.ReadCertificates(ctx)
+		o.readRemoved(ctx)
 		ReportListError(s, o.Out)
 		return
 	}
@@ -88,6 +91,24 @@ func (o *Observer) RefreshMembers(ctx context.Context) {
 		}
 	}
 	markFailingReads(s) // It counts the healthy members that are left.
+}
+
+// readRemoved is for a migration source in a deleted namespace, where no pod can restart to check its member.
+func (o *Observer) readRemoved(ctx context.Context) {
+	s := o.State
+	ordinals, isSource := s.LastListed()
+	if s.NamespaceDeletedAt == nil || !isSource {
+		return
+	}
+	ordinals = slices.DeleteFunc(ordinals, func(i int) bool { return s.Pod(i) == nil || !diagnose.KeepsExiting(s, s.Pod(i)) })
+	for i, isRemoved := range parallel.Map(ordinals, func(ordinal int) bool {
+		witness, err := o.Remote.Scan(ctx, ordinal, agent.AskRemoved)
+		return err == nil && witness.Answer == rejoin.Yes
+	}) {
+		if isRemoved {
+			s.Removed = append(s.Removed, ordinals[i])
+		}
+	}
 }
 
 // RefreshMembersAt reads the member list from these client URLs. If they give none, it keeps the

@@ -171,13 +171,13 @@ func (c *Client) agentClient() *dial.HTTPClient {
 	return client
 }
 
-// Voters returns the IDs of the voters in the log of an ordinal. It returns none after an error, and for an older agent.
-func (c *Client) Voters(ctx context.Context, ordinal int) []uint64 {
-	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
+// VotersReport returns what the log of an ordinal says about the membership. It is zero after an error, and for an older agent.
+func (c *Client) VotersReport(ctx context.Context, ordinal int) agent.VotersReport {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	report, err := agent.AskVoters(ctx, c.agentClient(), c.agentAddress(ordinal))
 	if err != nil || report.Name != c.State.Names.Pod(ordinal) {
-		return nil
+		return agent.VotersReport{}
 	}
-	return report.Voters
+	return report
 }

@@ -157,10 +157,10 @@ func callOptional[Methods any](ctx context.Context, c *Client, urls []string, ca
 }
 
 // Compare connects to each of the members, and passes the connections in the same order.
-func (c *Client) Compare(ctx context.Context, members []guard.Member, call func([]Comparer) error) error {
+func (c *Client) Compare(ctx context.Context, view *etcdclient.View, members []guard.Member, call func([]Comparer) error) error {
 	var comparers []Comparer
 	for _, m := range members {
-		conn, err := Connect(ctx, c, c.Dial, c.State.View.ClientURLs[m.ID])
+		conn, err := Connect(ctx, c, c.Dial, view.ClientURLs[m.ID])
 		if err != nil {
 			return err
 		}

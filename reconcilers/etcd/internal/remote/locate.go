@@ -23,16 +23,22 @@ import (
 // Whoever edits an Etcd chooses its image, and so the client URLs in its member list. They could lead
 // the manager to the etcd of another namespace. This file decides where a member is called instead.
 
-// etcdsOf returns the Etcds that have recorded a cluster ID, or have one of the members and are about
-// to record it. They are the cache's own objects, and must not be changed.
-func (c *Client) etcdsOf(ctx context.Context, cluster v1alpha1.HexID, members []guard.Member) (out []*v1alpha1.Etcd, _ error) {
+// etcdsOf returns the Etcds that have recorded a cluster ID, or have one of the members and are about to record it.
+func (c *Client) etcdsOf(ctx context.Context, cluster v1alpha1.HexID, members []guard.Member) ([]*v1alpha1.Etcd, error) {
+	return c.findEtcds(ctx, func(e *v1alpha1.Etcd) bool {
+		id := e.Status.ClusterID
+		return id != "" && id == cluster || id == "" && len(guard.OwnMembers(members, render.Names{Etcd: e}.Slots(render.MaxOrdinals))) > 0
+	})
+}
+
+// findEtcds returns the cache's own objects, which must not be changed.
+func (c *Client) findEtcds(ctx context.Context, matches func(*v1alpha1.Etcd) bool) (out []*v1alpha1.Etcd, _ error) {
 	var all v1alpha1.EtcdList
 	if err := c.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list the Etcds: %w", err)
 	}
 	for i := range all.Items {
-		e := &all.Items[i]
-		if id := e.Status.ClusterID; id != "" && id == cluster || id == "" && len(guard.OwnMembers(members, render.Names{Etcd: e}.Slots(render.MaxOrdinals))) > 0 {
+		if e := &all.Items[i]; matches(e) {
 			out = append(out, e)
 		}
 	}
@@ -63,7 +69,11 @@ func (c *Client) HasDoubtfulData(ctx context.Context, cluster v1alpha1.HexID) (b
 // FindPartner reports whether another Etcd that is not decommissioned has this Etcd's cluster, and
 // whether such an Etcd says that it shares the cluster. One that has finished its migration no longer does.
 func (c *Client) FindPartner(ctx context.Context) (exists, isSharing bool, _ error) {
-	etcds, err := c.etcdsOf(ctx, c.State.Etcd.Status.ClusterID, nil)
+	cluster := c.State.Etcd.Status.ClusterID
+	etcds, err := c.findEtcds(ctx, func(e *v1alpha1.Etcd) bool {
+		// A partner that was recovered alone must not count as deleted, or this side would be recovered too.
+		return e.Status.ClusterID == cluster || e.Status.Lineage != nil && slices.Contains(e.Status.Lineage.Replaced, cluster)
+	})
 	for _, e := range etcds {
 		ready := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady)
 		if e.UID != c.State.Etcd.UID && (ready == nil || ready.Reason != v1alpha1.ReasonDecommissioned) {

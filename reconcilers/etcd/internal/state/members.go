@@ -73,7 +73,7 @@ func (s *Observed) IsVoter(ordinal int) bool {
 		m, listed := s.Member(ordinal)
 		return listed && !m.Learner
 	}
-	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool {
+	return slices.ContainsFunc(guard.MembersWithoutForeign(s.Etcd), func(m v1alpha1.EtcdMember) bool {
 		return m.Name == s.Names.Pod(ordinal) && m.Role == v1alpha1.RoleVoter
 	})
 }
@@ -138,53 +138,4 @@ func (s *Observed) Running() guard.Running {
 		}
 	}
 	return r
-}
-
-// JoiningSource returns spec.etcd.bootstrapWithExistingCluster until the join is complete, and nil otherwise.
-func (s *Observed) JoiningSource() *v1alpha1.BootstrapWithExistingCluster {
-	if s.IsTrue(v1alpha1.ConditionBootstrappedWithExistingCluster) {
-		return nil
-	}
-	return s.Names.Settings().BootstrapWithExistingCluster
-}
-
-// HasSource reports whether this Etcd joins an existing cluster, or still shares that cluster with
-// its original members.
-func (s *Observed) HasSource() bool {
-	return s.Names.Settings().BootstrapWithExistingCluster != nil || len(s.Etcd.Status.BootstrapWithExistingClusterMembers) > 0
-}
-
-// IsMigrationSource reports whether others have joined this Etcd's cluster. They may remove its
-// members, which must not be replaced then.
-func (s *Observed) IsMigrationSource() bool { return len(s.ForeignMembers()) > 0 && !s.HasSource() }
-
-// LastListed returns the ordinals of this Etcd's members in status.members, and whether that list
-// shows a migration source. The list has only names. If an Etcd with the same name has joined, the
-// ordinals may therefore include those of members that the source has lost already.
-func (s *Observed) LastListed() (ordinals []int, isSource bool) {
-	isSource = len(s.Etcd.Status.Members) > 0 && s.IsShared() && !s.HasSource()
-	for _, m := range s.Etcd.Status.Members {
-		ordinal, own := s.Names.Ordinal(m.Name)
-		if own && !slices.Contains(ordinals, ordinal) && (!isSource || ordinal < s.Recorded().Size()) {
-			ordinals = append(ordinals, ordinal)
-		}
-	}
-	return ordinals, isSource
-}
-
-// IsShared reports whether the last member list had members of others, or a join is in progress.
-func (s *Observed) IsShared() bool {
-	return s.IsTrue(v1alpha1.ConditionClusterShared) || s.MayShareCluster()
-}
-
-// MayShareCluster is IsShared without the condition, which an older manager has not written. The recorded
-// source members are no evidence: they stay for as long as the spec lists them, even after they have left.
-func (s *Observed) MayShareCluster() bool {
-	if s.JoiningSource() != nil && s.HasFormed() || guard.HasDuplicateNames(s.Etcd.Status.Members) {
-		return true
-	}
-	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool {
-		_, own := s.Names.Ordinal(m.Name)
-		return m.Name != "" && !own
-	})
 }

@@ -55,6 +55,8 @@ type Observed struct {
 	// View is the linearizable member list. It is nil if no member runs, or if ViewErr says why there is none.
 	View    *etcdclient.View
 	ViewErr error
+	// Removed has the ordinals whose running agents say that their members were removed. It is read only in a deleted namespace.
+	Removed []int
 	// RestoreFlags make quorate restore etcd select the newest data, unless RestoreObstacle says why a person has to
 	// choose the data. Both are read only with status.disks.
 	RestoreFlags    []string

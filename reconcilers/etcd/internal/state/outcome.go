@@ -147,5 +147,12 @@ func (o *Outcome) ReplaceCluster(id v1alpha1.HexID) {
 		lineage.Replaced = append(lineage.Replaced[max(0, len(lineage.Replaced)+1-maxReplaced):], status.ClusterID)
 	}
 	status.ClusterID, status.Lineage, status.Members, status.RemovedMembers = id, &lineage, nil, nil
+	// The new cluster has no members of others, so a migration ends here.
+	if len(status.SourceEndpoints) > 0 {
+		o.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, true, v1alpha1.ReasonJoined,
+			"A restore or a quorum recovery has ended the migration, so spec.etcd.bootstrapWithExistingCluster has no effect.")
+	}
+	status.ForeignMembers, status.BootstrapWithExistingClusterMembers, status.SourceEndpoints = nil, nil, nil
+	o.RemoveConditions(v1alpha1.ConditionClusterShared)
 	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes, LastMismatch: status.Repair.LastMismatch, OverwrittenDispute: status.Repair.OverwrittenDispute}
 }

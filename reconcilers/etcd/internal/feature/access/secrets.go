@@ -56,6 +56,8 @@ type Reconciler struct {
 	users map[v1alpha1.UserName]credentials
 	// foreign is set if a Secret that the pods would mount belongs to another Etcd.
 	foreign bool
+	// heldRotations describes each CA whose rotation waits.
+	heldRotations []string
 }
 
 // WriteSecrets creates and renews the Secrets of the pods and of the users. A failure stops no later step.
@@ -78,6 +80,7 @@ func (r *Reconciler) WriteSecrets(ctx context.Context) error {
 		peers := certificate{secret: render.PeerSecret(n).Name, subject: fixed(withAdditionalHosts(n, certs.Subject{DNSNames: memberNames(n)}))}
 		errs = append(errs, r.writeCertificates(ctx, n.PeerCASecret(), []certificate{peers}))
 	}
+	r.reportHeldRotations()
 	r.Out.SecretMissing = cmp.Or(errs...) != nil
 	r.foreign = errors.Is(errors.Join(errs...), errForeign)
 	if err := r.tolerate(cmp.Or(append(errs, r.emptyRemovedUsers(ctx))...)); err != nil {
@@ -210,6 +213,7 @@ func (r *Reconciler) writeCertificates(ctx context.Context, caSecret string, wan
 	issuer := certs.Issuer{
 		Name: caSecret, Now: s.Clock.Now(), Overlap: time.Duration(cmp.Or(s.Names.Settings().TLS.OverlapSeconds, defaultOverlapSeconds)) * time.Second,
 		IsLoaded: func(ca *x509.Certificate) bool { return strings.Contains(s.Etcd.Status.Trusted, observe.CAName(ca)) },
+		IsShared: sharesCAs(s),
 	}
 	stored, err := r.read(ctx, caSecret)
 	secrets := make([]*corev1.Secret, len(wanted))
@@ -229,6 +233,9 @@ func (r *Reconciler) writeCertificates(ctx context.Context, caSecret string, wan
 	authority, step, err := issuer.Advance(certs.AuthorityOf(stored, issuer.Now), issued)
 	if err == nil {
 		err = r.write(ctx, stored, authority.Write(stored), ownsCA)
+	}
+	if err == nil && issuer.HoldsRotation(authority) {
+		r.heldRotations = append(r.heldRotations, describeHeldRotation(caSecret, authority, secrets[0].Data[corev1.TLSCertKey]))
 	}
 	if text := rotationEvents[step]; text != "" && err == nil {
 		r.Out.Inform(v1alpha1.EventCARotation, fmt.Sprintf(text, caSecret))

@@ -59,6 +59,8 @@ type Memory struct {
 	compaction, unhashedCompaction int64
 	// firstRevisions has the revision of each member in the first comparison since it was last away.
 	firstRevisions map[v1alpha1.IndependentMember]int64
+	// source is the last comparison before a join.
+	source sourceComparison
 }
 
 // Reconciler has the integrity steps for one reconcile.
@@ -159,7 +161,7 @@ func (r *Reconciler) takeSamples(ctx context.Context, voters []guard.Member) (sa
 	if !full && state.HasDoubtfulData(s.Etcd) && s.Clock.Since(last.timedOutAt) >= fullInterval { // Less than a full hash would add nothing.
 		return nil
 	}
-	err := r.Remote.Compare(ctx, voters, func(conns []remote.Comparer) (err error) {
+	err := r.Remote.Compare(ctx, s.View, voters, func(conns []remote.Comparer) (err error) {
 		switch {
 		case full:
 			last.revision = latest

@@ -76,6 +76,9 @@ func (r *Reconciler) RestartPossiblyRemoved(ctx context.Context) error {
 	if s.ViewErr == nil || !isSource || s.Replicas() == 0 || diagnose.IsDecommissioned(s) {
 		return nil
 	}
+	if s.NamespaceDeletedAt != nil { // It admits no new pod, so the running agents are asked instead.
+		return nil
+	}
 	ordinals = slices.DeleteFunc(ordinals, func(i int) bool {
 		pod := s.Pod(i)
 		return pod == nil || !pod.DeletionTimestamp.IsZero() || diagnose.AgentResult(pod) != (agent.Result{}) || !diagnose.KeepsExiting(s, pod) || s.HoldsNeededData(i)

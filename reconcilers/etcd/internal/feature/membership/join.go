@@ -26,7 +26,7 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	s, status := r.State, r.Out.Status
 	// The endpoints stay in the status while the cluster is shared. The spec may drop them while the
 	// source still has the quorum, or has members that the spec never listed.
-	if spec := s.Names.Settings().BootstrapWithExistingCluster; spec != nil {
+	if spec := state.Source(s); spec != nil {
 		status.SourceEndpoints = slices.Clone(spec.ClientEndpoints)
 	} else if !s.HasSource() && !s.IsShared() {
 		status.SourceEndpoints = nil
@@ -68,11 +68,9 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrVersion, "Cannot start the members: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s)+".")
 		return nil
 	}
-	problems := sourceProblems(s, view)
-	if doubtful, err := r.Remote.HasDoubtfulData(ctx, etcdclient.FormatID(view.ClusterID)); err != nil {
+	problems, err := r.checkSource(ctx, view)
+	if err != nil {
 		return err
-	} else if doubtful { // A new member would copy the leader's data.
-		problems = append(problems, "Its members have different data. Resolve that first, as the status of its Etcd describes.")
 	}
 	if len(problems) > 0 {
 		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrSourceNotReady, "Cannot join the existing cluster yet, so no pod starts. "+strings.Join(problems, " "))
@@ -82,6 +80,23 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	r.addSourceMembers(view)
 	r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithOthers, sharedMessage) // It must precede the first pod.
 	return r.Out.WriteStatus(ctx)
+}
+
+// checkSource adds the comparison of the data to sourceProblems. An Etcd that this manager sees may know more than a comparison shows.
+func (r *Reconciler) checkSource(ctx context.Context, source *etcdclient.View) (problems []string, _ error) {
+	problems = sourceProblems(r.State, source)
+	isDoubtful, err := r.Remote.HasDoubtfulData(ctx, etcdclient.FormatID(source.ClusterID))
+	if isDoubtful {
+		problems = append(problems, "Its members have different data. Resolve that first, as the status of its Etcd describes.")
+	}
+	hasJoined := len(guard.OwnMembers(source.Members, r.State.Names.Slots(render.MaxOrdinals))) > 0
+	if err != nil || len(problems) > 0 || hasJoined {
+		return problems, err
+	}
+	if problem := r.CompareSource(ctx, source); problem != "" {
+		return []string{problem}, nil
+	}
+	return nil, nil
 }
 
 // locateSourceMembers lists the members again as if the cluster ID were recorded. The members of a source
@@ -137,7 +152,7 @@ func (r *Reconciler) UpdateSourceMembers(context.Context) error {
 
 // addSourceMembers records the source members that are in both the spec and the member list.
 func (r *Reconciler) addSourceMembers(view *etcdclient.View) {
-	source, recorded := r.State.Names.Settings().BootstrapWithExistingCluster, &r.Out.Status.BootstrapWithExistingClusterMembers
+	source, recorded := state.Source(r.State), &r.Out.Status.BootstrapWithExistingClusterMembers
 	if source == nil {
 		return
 	}

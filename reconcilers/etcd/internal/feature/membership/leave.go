@@ -112,8 +112,9 @@ func (r *Reconciler) mayLeaveUnanswered() bool {
 		return true
 	}
 	if waitsForLink(s) {
-		r.Out.Await("The shared cluster does not respond, so this Etcd's members cannot be removed from it. " + diagnose.CheckLink +
-			" To delete this Etcd without removing its members, unset spec.etcd.additionalAdvertisePeerURLs.")
+		r.Out.Await("The shared cluster does not respond, so Quorate can neither remove this Etcd's members from it nor confirm their removal. " +
+			"If the other side has removed them, was recovered without them, or is gone for good, unset spec.etcd.additionalAdvertisePeerURLs " +
+			"to let the deletion continue. Otherwise, the other side's members are unreachable. " + diagnose.CheckLink)
 		return false
 	}
 	if !isOverdue(s) {

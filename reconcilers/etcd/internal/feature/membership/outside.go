@@ -135,7 +135,10 @@ func (r *Reconciler) failPeerURLs(format string, args ...any) {
 // hasNamesake reports whether a source member in another Kubernetes cluster has the DNS name of one of this Etcd's pods.
 // Here that name leads to the wrong member. A member of an Etcd that was recreated has its additional URLs instead.
 func hasNamesake(s *state.Observed, members []guard.Member) bool {
-	return s.Names.HasAdditionalPeerURLs() && slices.ContainsFunc(members, func(m guard.Member) bool {
+	return slices.ContainsFunc(members, func(m guard.Member) bool {
+		if !s.Names.HasAdditionalPeerURLs() && len(m.PeerURLs) < 2 {
+			return false
+		}
 		isSource := slices.ContainsFunc(s.JoiningSource().Members, func(b v1alpha1.BootstrapMember) bool { return b.Name == m.Name })
 		hasOwnURL := slices.ContainsFunc(s.Names.AdditionalPeerURLs(m.Name), func(u string) bool { return slices.Contains(m.PeerURLs, u) })
 		return (!hasOwnURL || isSource && len(s.PVCs) == 0) &&

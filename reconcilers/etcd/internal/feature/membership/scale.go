@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -33,6 +34,8 @@ type Reconciler struct {
 	Live    client.Reader
 	// LearnerGrace is how long a learner whose pod cannot run may keep other members from joining.
 	LearnerGrace time.Duration
+	// CompareSource describes why the data of a source must not be copied, or is empty.
+	CompareSource func(context.Context, *etcdclient.View) string
 }
 
 // RecordScaleOperation compares spec, StatefulSet and status, and writes the membership change that

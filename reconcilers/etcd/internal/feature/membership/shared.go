@@ -17,6 +17,9 @@ const sharedMessage = "The cluster also has members that do not belong to this E
 // abandoned them: its deletion may have been forced, and a terminating namespace admits no events.
 func (r *Reconciler) RecordSharing(ctx context.Context) error {
 	s := r.State
+	if isShared(s) || s.Names.HasAdditionalPeerURLs() && s.View != nil {
+		r.Out.AgainWithin(state.RequeueBlocked) // No watch reports that a member in another Kubernetes cluster has joined or failed.
+	}
 	if !isShared(s) {
 		r.Out.RemoveConditions(v1alpha1.ConditionClusterShared)
 		r.Remote.ForgetAccess()

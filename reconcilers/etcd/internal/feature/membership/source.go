@@ -26,9 +26,22 @@ func sourceProblems(s *state.Observed, source *etcdclient.View) []string {
 	case len(own) > 0 && len(s.PVCs) > 0: // The Etcd was recreated, and the cluster is waiting for its members.
 		return nil
 	case len(own) > 0:
-		return []string{"It already lists " + describeMembers(own) + " under this Etcd's peer URLs, but this Etcd has no PVC. Remove such members with etcdctl member remove."}
+		return []string{"It already lists " + describeMembers(own) + " under this Etcd's peer URLs, but this Etcd has no PVC. " +
+			"If they run in another Kubernetes cluster, create this Etcd with another name or in another namespace. " +
+			"Only if a deleted Etcd has left them behind, remove them with etcdctl member remove."}
 	}
-	return slices.Concat(memberProblems(source), alarmProblems(source), schemeProblems(s, source), sizeProblems(s, source))
+	return slices.Concat(memberProblems(source), alarmProblems(source), schemeProblems(s, source), sizeProblems(s, source), releaseProblems(s, source))
+}
+
+// releaseProblems is about the releases that resolve even equal peer URLs when they join, and fail at the other side's DNS names.
+func releaseProblems(s *state.Observed, source *etcdclient.View) []string {
+	isMove := s.Names.HasAdditionalPeerURLs() && slices.ContainsFunc(source.Members, func(m guard.Member) bool { return len(m.PeerURLs) > 1 })
+	_, release := desired.RequestedImage(s)
+	if !isMove || !release.Known() || release.Compare(guard.ReleaseOf("3.5.6")) >= 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("etcd %s cannot join members whose DNS names it cannot resolve. Set %s to 3.5.6 or later.",
+		release, desired.ReleaseField(s))}
 }
 
 func memberProblems(source *etcdclient.View) (problems []string) {

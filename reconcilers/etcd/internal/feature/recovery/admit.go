@@ -81,6 +81,7 @@ func observedEtcd(s *state.Observed) *v1alpha1.Etcd {
 	if s.View != nil { // A linearizable list takes a quorum.
 		current.Status.Members, quorate.Status = etcdclient.StatusOf(s.View.Members, state.MaxMembers), metav1.ConditionTrue
 		if len(s.ForeignMembers()) == 0 {
+			current.Status.ForeignMembers = nil
 			meta.RemoveStatusCondition(&current.Status.Conditions, v1alpha1.ConditionClusterShared)
 		}
 	}

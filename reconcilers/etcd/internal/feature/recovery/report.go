@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore"
@@ -119,10 +120,7 @@ func command(namespace string, spec v1alpha1.EtcdOperationSpec, last []string) s
 	} else {
 		args = append(args, restoreFlags(choice)...)
 	}
-	for _, member := range spec.Without {
-		args = append(args, "--without", member)
-	}
-	return shell.Command(append(args, last...)...)
+	return shell.Command(slices.Concat(args, guard.ExclusionFlags(spec), last)...)
 }
 
 func restoreFlags(choice *v1alpha1.SnapshotChoice) []string {

@@ -176,7 +176,7 @@ func (r safety) lastRevision(ctx context.Context) (revision int64, _ error) {
 	if i < 0 {
 		return 0, errors.New("no healthy voter has stopped its writes")
 	}
-	err := r.Remote.Compare(ctx, view.Members[i:i+1], func(at []remote.Comparer) (err error) {
+	err := r.Remote.Compare(ctx, r.State.View, view.Members[i:i+1], func(at []remote.Comparer) (err error) {
 		revision, err = at[0].Revision(ctx)
 		return err
 	})

@@ -36,7 +36,7 @@ func (r *Reconciler) HoldUnknownVoters(ctx context.Context) error {
 }
 
 func isInStatus(s *state.Observed, ordinal int) bool {
-	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == s.Names.Pod(ordinal) })
+	return slices.ContainsFunc(guard.MembersWithoutForeign(s.Etcd), func(m v1alpha1.EtcdMember) bool { return m.Name == s.Names.Pod(ordinal) })
 }
 
 // lostVoters returns the ordinals of the voters beyond the StatefulSet. A scale-in
@@ -63,7 +63,7 @@ func (r *Reconciler) loggedVoters(ctx context.Context) (voters []uint64) {
 		return nil
 	}
 	for i := range disks {
-		if voters = r.Remote.Voters(ctx, i); guard.Quorum(len(voters)) <= len(disks) || len(voters) > render.MaxOrdinals {
+		if voters = r.Remote.VotersReport(ctx, i).Voters; guard.Quorum(len(voters)) <= len(disks) || len(voters) > render.MaxOrdinals {
 			return nil
 		}
 	}

@@ -57,6 +57,7 @@ func (r *Reconciler) Update(context.Context) error {
 	status.Selector = metav1.FormatLabelSelector(s.Names.Selector())
 	if s.View != nil {
 		status.Members = etcdclient.Continued(etcdclient.StatusOf(s.View.Members, state.MaxMembers), status.Members, s.Now())
+		status.ForeignMembers = state.ListedForeignMembers(s)
 	} else if s.Replicas() > 0 {
 		status.Members = etcdclient.Unheard(status.Members, s.Now())
 	}

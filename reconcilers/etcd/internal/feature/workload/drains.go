@@ -9,24 +9,30 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 )
 
-// HoldDrains applies the PDB after the members' data was compared, and reports whether drains wait. It also
-// runs when Sync does not, as in a paused Etcd. It leaves an Etcd alone that has never had a mismatch.
+// HoldDrains applies the PDB after the members' data was compared, and reports whether drains wait. It also runs when Sync
+// does not, as in a paused Etcd. It leaves an Etcd alone that has its cluster to itself and has never had a mismatch.
 func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	s, found := r.State, r.State.Etcd.Status.Repair
-	isHolding := found.DataDisputed && desired.WantsPDB(s) && s.Replicas() > 0
-	if desired.WantsPDB(s) && (found.DataDisputed || !found.LastMismatch.IsZero()) {
+	isOrWasShared := len(s.ForeignMembers())+len(s.Etcd.Status.ForeignMembers) > 0
+	if desired.WantsPDB(s) && (isOrWasShared || found.DataDisputed || !found.LastMismatch.IsZero()) {
 		if err := r.syncPDB(ctx); err != nil {
 			return r.Out.Tolerate(err)
 		}
 	}
-	if !isHolding {
+	override := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")
+	switch hasBudget := desired.WantsPDB(s) && s.Replicas() > 0; {
+	case hasBudget && found.DataDisputed:
+		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, fmt.Sprintf(
+			"Node drains wait until the members have the same data, because a member that is away for long receives the leader's data. "+
+				"To let one pod go although it may have the only good copy, run %q with the pod's name. "+
+				"The drain then continues if the other members keep a quorum. Otherwise you have to delete that pod.", override))
+	case hasBudget && desired.DrainsWaitForOtherSide(s):
+		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonClusterShared, fmt.Sprintf(
+			"Node drains wait, because voters in status.foreignMembers are down or cannot be checked, so the quorum needs all available "+
+				"members of this Etcd. Repair those voters, or finish or cancel the migration. "+
+				"To let one pod go although the cluster may lose its quorum, run %q with the pod's name.", override))
+	default:
 		r.Out.RemoveConditions(v1alpha1.ConditionDrainsBlocked)
-		return nil
 	}
-	r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, fmt.Sprintf(
-		"Node drains wait until the members have the same data, because a member that is away for long receives the leader's data. "+
-			"To let one pod go although it may have the only good copy, run %q with the pod's name. "+
-			"The drain then continues if the other members keep a quorum. Otherwise you have to delete that pod.",
-		shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")))
 	return nil
 }
