@@ -21,7 +21,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/external"
 	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -73,7 +72,7 @@ func (c *externalSubject) newTracker(ctx context.Context, repository backup.Repo
 	if err != nil {
 		return nil, err
 	}
-	read := etcd.ReadProgress
+	read := external.ReadProgress
 	if r.readProgress != nil {
 		read = r.readProgress
 	}

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/cert"
 
+	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd/login"
 )
@@ -22,24 +23,78 @@ import (
 // its lifetime. cert-manager renews a certificate when a third is left.
 const certificateNotice = 30 * 24 * time.Hour
 
-// Credentials give access to an external cluster. Every field may be nil.
+// Credentials give access to an external cluster. Every field may be empty.
 type Credentials struct {
-	tls   *tls.Config
-	login *login.Credentials
+	// certificates are those of a Secret. With flags, files takes their place.
+	certificates
+	files       *certificateFiles
+	login       *login.Credentials
+	isFromFlags bool
+}
+
+type certificates struct {
+	tls *tls.Config
 	// expiring is the client certificate or the CA, whichever expires first.
 	expiring *x509.Certificate
 }
 
+// current returns usable certificates even if it reports that their files have become invalid.
+func (c Credentials) current() (certificates, error) {
+	if c.files != nil {
+		return c.files.load()
+	}
+	return c.certificates, nil
+}
+
+// settingNames are the parts of a message that differ between an ExternalEtcdBackup and the command.
+type settingNames struct{ endpoints, ca, pair, place, client, retrying string }
+
+var (
+	specNames = settingNames{
+		endpoints: "spec.endpoints", ca: "ca.crt", pair: "tls.crt and tls.key", place: " in the Secret of spec.credentialsRef",
+		client: "the manager", retrying: " " + engine.Retrying,
+	}
+	flagNames = settingNames{endpoints: "--endpoints", ca: "--cacert", pair: "--cert and --key", client: "this machine"}
+)
+
+func (c Credentials) names() settingNames {
+	if c.isFromFlags {
+		return flagNames
+	}
+	return specNames
+}
+
+// AccessDenied returns engine.AccessDenied, with the names of the settings that the credentials came from.
+func (c Credentials) AccessDenied() engine.Problem {
+	problem := engine.AccessDenied
+	if c.isFromFlags {
+		problem.Text = "etcd denies access. Set --user and --password, or --cert and --key, to those of a user with the role root."
+	}
+	return problem
+}
+
+func isHTTPS(endpoint string) bool { return strings.HasPrefix(endpoint, "https://") }
+
+func usesTLS(endpoints []string, names settingNames) (bool, error) {
+	hasTLS := isHTTPS(endpoints[0])
+	if slices.ContainsFunc(endpoints, func(url string) bool { return isHTTPS(url) != hasTLS }) {
+		return false, fmt.Errorf("%s mixes http and https", names.endpoints)
+	}
+	return hasTLS, nil
+}
+
+// trimText removes the line break that echo appends, and the byte order mark with which some editors begin a file.
+func trimText(text []byte) []byte {
+	return bytes.TrimRight(bytes.TrimPrefix(text, []byte("\ufeff")), "\r\n")
+}
+
 // ParseCredentials reads the data of the Secret of spec.credentialsRef. secret is nil if the spec names none.
 func ParseCredentials(secret map[string][]byte, endpoints []string) (c Credentials, err error) {
-	hasTLS := strings.HasPrefix(endpoints[0], "https://")
-	if slices.ContainsFunc(endpoints, func(url string) bool { return strings.HasPrefix(url, "https://") != hasTLS }) {
-		return c, errors.New("spec.endpoints mixes http and https")
+	hasTLS, err := usesTLS(endpoints, specNames)
+	if err != nil {
+		return c, err
 	}
-	// echo ends a value with a line break, and some editors begin it with a byte order mark.
-	value := func(key string) []byte {
-		return bytes.TrimRight(bytes.TrimPrefix(secret[key], []byte("\ufeff")), "\r\n")
-	}
+	value := func(key string) []byte { return trimText(secret[key]) }
 	ca, certificate, key := value(corev1.ServiceAccountRootCAKey), value(corev1.TLSCertKey), value(corev1.TLSPrivateKeyKey)
 	user, password := string(value(corev1.BasicAuthUsernameKey)), string(value(corev1.BasicAuthPasswordKey))
 	hasCertificates := len(ca)+len(certificate)+len(key) > 0
@@ -55,17 +110,18 @@ func ParseCredentials(secret map[string][]byte, endpoints []string) (c Credentia
 		return c, errors.New("the Secret has none of the keys ca.crt, tls.crt, tls.key and password")
 	}
 	if hasTLS {
-		c.tls, c.expiring, err = parseTLS(ca, certificate, key)
+		c.certificates, err = parseTLS(ca, certificate, key, specNames)
 	}
 	return c, err
 }
 
-func parseTLS(ca, certificate, key []byte) (_ *tls.Config, expiring *x509.Certificate, _ error) {
+func parseTLS(ca, certificate, key []byte, names settingNames) (certificates, error) {
+	var expiring *x509.Certificate
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(ca) > 0 {
 		roots, err := cert.ParseCertsPEM(ca)
 		if err != nil {
-			return nil, nil, fmt.Errorf("ca.crt is not a PEM file in UTF-8: %w", err)
+			return certificates{}, fmt.Errorf("%s is not a PEM file in UTF-8: %w", names.ca, err)
 		}
 		config.RootCAs = x509.NewCertPool()
 		for _, root := range roots {
@@ -77,22 +133,31 @@ func parseTLS(ca, certificate, key []byte) (_ *tls.Config, expiring *x509.Certif
 	if len(certificate)+len(key) > 0 {
 		pair, err := tls.X509KeyPair(certificate, key)
 		if err != nil {
-			return nil, nil, fmt.Errorf("tls.crt and tls.key are not a matching pair of PEM files in UTF-8: %w", err)
+			return certificates{}, fmt.Errorf("%s are not a matching pair of PEM files in UTF-8: %w", names.pair, err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 		if expiring == nil || pair.Leaf.NotAfter.Before(expiring.NotAfter) {
 			expiring = pair.Leaf
 		}
 	}
-	return config, expiring, nil
+	return certificates{config, expiring}, nil
 }
 
-// ExpiryText returns the message of the condition CertificateExpiring, or "".
+// ExpiryText returns the message of the condition CertificateExpiring, or "". For credentials from flags, it ignores
+// secret, and also reports a renewal that cannot be loaded.
 func (c Credentials) ExpiryText(secret string, now time.Time) string {
-	e := c.expiring
+	current, err := c.current()
+	if err != nil {
+		return "The previous certificates are still in use, because their files cannot be loaded: " + conditions.Sentence(err)
+	}
+	e := current.expiring
 	if e == nil || e.NotAfter.Sub(now) > min(certificateNotice, e.NotAfter.Sub(e.NotBefore)/4) {
 		return ""
 	}
-	return fmt.Sprintf("Certificate %.64q in Secret %s is valid only until %s. Backups fail after that time. Renew the certificate, and update the Secret.",
-		e.Subject.CommonName, secret, conditions.Time(e.NotAfter))
+	place, remedy := "Secret "+secret, "Renew the certificate, and update the Secret."
+	if c.isFromFlags {
+		place, remedy = "--cert or --cacert", "Renew the certificate. The new file is loaded automatically."
+	}
+	return fmt.Sprintf("Certificate %.64q in %s is valid only until %s. Backups fail after that time. %s",
+		e.Subject.CommonName, place, conditions.Time(e.NotAfter), remedy)
 }

@@ -4,7 +4,6 @@ package external
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -55,13 +54,9 @@ const emptiedFactor = 10
 func (c Source) CheckAvailable(context.Context) error {
 	switch failure := c.cluster.failure; {
 	case login.IsDenied(failure):
-		return engine.AccessDenied
+		return c.cluster.credentials.AccessDenied()
 	case failure != nil:
-		remedy := " Check that etcd has a quorum, that the manager can reach spec.endpoints, and that the certificates are valid. " +
-			engine.Retrying
-		if errors.Is(failure, errReplaced) || errors.Is(failure, errTwoClusters) {
-			remedy = " Set spec.endpoints to the members of the cluster to back up."
-		}
+		remedy := " " + remedyFor(failure, c.cluster.credentials.names())
 		return engine.Problem{
 			Reason: v1alpha1.ReasonClusterUnavailable,
 			Text:   "No member can be used: " + conditions.Cut(conditions.Sentence(failure), engine.MaxLogged) + remedy,
@@ -137,13 +132,14 @@ func (Source) IsTargeted(context.Context) (bool, error) { return false, nil }
 // OutdatedText explains why the endpoints need an update, or returns "".
 func (c Source) OutdatedText() string {
 	s := c.cluster
-	remedy := " Set spec.endpoints to the current members, which advertise " + conditions.List(s.memberURLs, maxNamed) + "."
+	endpoints := s.credentials.names().endpoints
+	remedy := " Set " + endpoints + " to the current members, which advertise " + conditions.List(s.memberURLs, maxNamed) + "."
 	switch {
 	case s.failure != nil: // Ready reports it.
 	case len(s.strangers) > 0:
 		return "Another cluster, or a member that has lost data, responds at " + conditions.List(s.strangers, maxNamed) + ", and is not backed up." + remedy
 	case s.hasLeftEndpoints:
-		return "No member responds at spec.endpoints. Backups continue, but would stop after a restore." + remedy
+		return "No member responds at " + endpoints + ". Backups continue, but would stop after a restore." + remedy
 	}
 	return ""
 }

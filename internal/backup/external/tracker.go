@@ -47,7 +47,7 @@ type Known struct {
 	Endpoints, MemberURLs []string
 }
 
-// NewTracker continues a history in the store. read is etcd.ReadProgress, except in tests.
+// NewTracker continues a history in the store. read is ReadProgress, except in tests.
 func NewTracker(known Known, read func(context.Context, etcd.Options) (etcd.Progress, error), clock clock.PassiveClock) *Tracker {
 	state := tracked{endpoints: known.Endpoints, memberURLs: slices.Clone(known.MemberURLs)}
 	state.history = historyOf(known.Catalog.Newest(clock.Now()))
@@ -93,7 +93,8 @@ func (s tracked) outline() string {
 }
 
 func (s tracked) options(url string) etcd.Options {
-	return etcd.Options{Endpoints: []string{url}, TLS: s.credentials.tls, Login: s.credentials.login}
+	current, _ := s.credentials.current() // ExpiryText reports the error.
+	return etcd.Options{Endpoints: []string{url}, TLS: current.tls, Login: s.credentials.login}
 }
 
 // after returns the state after a survey. known is the history as it was before the first request.
