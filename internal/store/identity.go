@@ -11,9 +11,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/smithy-go/logging"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -95,13 +93,20 @@ func (l loan) covers(b v1alpha1.Backup) bool {
 var identities sync.Map
 
 // noIdentity says that the cloud gives this process no credentials.
-type noIdentity struct{ why error }
-
-func (e noIdentity) Error() string {
-	return fmt.Sprintf("no credentials Secret is set, and no credentials were found in the environment, a web identity or the instance metadata: %v", e.why)
+type noIdentity struct {
+	what string
+	why  error
 }
 
+func (e noIdentity) Error() string { return fmt.Sprintf("%s: %v", e.what, e.why) }
+
+const noCloudIdentity = "no credentials Secret is set, and no credentials were found in the environment, " +
+	"a web identity or the instance metadata"
+
 func (o Options) credentials() aws.CredentialsProvider {
+	if o.Credentials != nil {
+		return o.Credentials
+	}
 	if !o.CloudIdentity {
 		return credentials.NewStaticCredentialsProvider(o.AccessKeyID, o.SecretAccessKey, o.SessionToken)
 	}
@@ -112,7 +117,7 @@ func (o Options) credentials() aws.CredentialsProvider {
 		found, err := cloudIdentity(ctx, region)
 		if err != nil {
 			identities.Delete(region) // the provider may be waiting for an answer that never comes
-			return found, noIdentity{dial.Fault(err)}
+			return found, noIdentity{noCloudIdentity, dial.Fault(err)}
 		}
 		return found, nil
 	})
@@ -142,8 +147,7 @@ func cloudIdentity(ctx context.Context, region string) (aws.Credentials, error) 
 
 // newProvider returns a provider with an empty cache. It reports the end of credentials too early by the margin.
 func newProvider(ctx context.Context, region string, margin time.Duration) (aws.CredentialsProvider, error) {
-	c, err := config.LoadDefaultConfig(ctx, config.WithDefaultRegion(region), config.WithLogger(logging.Nop{}),
-		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = margin }))
+	c, err := loadAWSConfig(ctx, region, margin)
 	return c.Credentials, err
 }
 

@@ -44,6 +44,8 @@ type Options struct {
 	AccountName, AccountKey string `json:",omitempty"`
 	// CloudIdentity takes the credentials of the process in place of these.
 	CloudIdentity bool
+	// Credentials are those of a Profile, and take the place of all others for S3.
+	Credentials aws.CredentialsProvider `json:"-"`
 	// CA are the certificates in PEM that the store's is signed by; empty for those of
 	// the system.
 	CA []byte
@@ -155,7 +157,7 @@ func (o Options) check() error {
 	switch {
 	case o.Bucket == "":
 		return fmt.Errorf("%w: no bucket is set", ErrSettings)
-	case !o.CloudIdentity && (o.AccessKeyID == "" || o.SecretAccessKey == ""):
+	case !o.CloudIdentity && o.Credentials == nil && (o.AccessKeyID == "" || o.SecretAccessKey == ""):
 		return fmt.Errorf("%w: access key ID or secret access key is empty", ErrSettings)
 	case o.ServerSideEncryption != "" && o.ServerSideEncryption != v1alpha1.EncryptionAES256 && o.ServerSideEncryption != v1alpha1.EncryptionKMS:
 		return fmt.Errorf("%w: serverSideEncryption must be AES256 or aws:kms, not %q", ErrSettings, o.ServerSideEncryption)

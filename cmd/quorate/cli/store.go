@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -14,8 +15,9 @@ import (
 )
 
 // StoreCredentialsHelp says where StoreFlags.Open finds the credentials.
-const StoreCredentialsHelp = `The credentials of an S3 store are read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
-and, for temporary credentials, AWS_SESSION_TOKEN. Those of an Azure store are read from
+const StoreCredentialsHelp = `The credentials of an S3 store are found as the AWS CLI finds them: in AWS_ACCESS_KEY_ID
+and AWS_SECRET_ACCESS_KEY, in the profile that AWS_PROFILE selects in ~/.aws, or from a web
+identity, a container role or an instance role. Those of an Azure store are read from
 AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.`
 
 const s3Scheme = "s3://"
@@ -34,9 +36,9 @@ type StoreFlags struct {
 // AddFlags defines the flags. note ends the description of --store.
 func (f *StoreFlags) AddFlags(flags *pflag.FlagSet, note string) {
 	flags.StringVar(&f.Location, "store", "", "Location of the backups: s3://bucket/prefix, azure://container/prefix or a local directory. "+note)
-	flags.StringVar(&f.Endpoint, "s3-endpoint", "", "URL of the object store. Defaults to the AWS S3 endpoint of the region.")
+	flags.StringVar(&f.Endpoint, "s3-endpoint", "", "URL of the object store. Defaults to that of the AWS configuration, or else to AWS S3.")
 	flags.BoolVar(&f.HostStyle, "s3-host-style", false, "Use virtual-hosted-style URLs with --s3-endpoint instead of path-style URLs.")
-	flags.StringVar(&f.Region, "s3-region", v1alpha1.DefaultRegion, "Region of the object store.")
+	flags.StringVar(&f.Region, "s3-region", "", "Region of the object store. Defaults to that of the AWS configuration, or else to us-east-1.")
 	flags.StringVar(&f.CA, "s3-ca", "", "Path to the CA bundle of the object store. Defaults to the system's trusted CAs.")
 	flags.StringVar(&f.AzureEndpoint, "azure-endpoint", "", "URL of the Azure storage account, such as https://ACCOUNT.blob.core.windows.net. Required for an Azure store.")
 	flags.StringVar(&f.AzureCA, "azure-ca", "", "Path to the CA bundle of --azure-endpoint. Defaults to the system's trusted CAs.")
@@ -59,7 +61,7 @@ func (f *StoreFlags) Settings() *restoring.StoreSettings {
 	scheme, path, _ := strings.Cut(f.Location, "://")
 	switch scheme + "://" {
 	case s3Scheme:
-		at.Endpoint, at.Region = f.Endpoint, f.Region
+		at.Endpoint, at.Region = f.Endpoint, cmp.Or(f.Region, v1alpha1.DefaultRegion)
 	case store.AzureScheme:
 		at.Provider, at.Endpoint = v1alpha1.ProviderAzure, f.AzureEndpoint
 	default:
@@ -73,21 +75,28 @@ func (f *StoreFlags) Settings() *restoring.StoreSettings {
 	return &at
 }
 
-// Open returns the store that the flags and the environment name.
+// Open returns the store that the flags and the environment name. For S3, it sets the endpoint, the region and the CA
+// that it has found, so that Settings and suggested commands name the same store.
 func (f *StoreFlags) Open() (store.Store, error) {
 	at := f.Settings()
 	if at == nil {
 		return folderAt(f.Location)
 	}
 	options := store.Options{Provider: at.Provider, Endpoint: at.Endpoint, HostStyle: f.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
-		ServerSideEncryption: f.Encryption, KMSKeyID: f.KMSKeyID,
-		AccessKeyID: os.Getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: os.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: os.Getenv("AWS_SESSION_TOKEN")}
-	caFile := f.CA
+		ServerSideEncryption: f.Encryption, KMSKeyID: f.KMSKeyID}
+	var caFile string
 	if at.Provider == v1alpha1.ProviderAzure {
 		options.AccountName, options.AccountKey, caFile = os.Getenv("AZURE_STORAGE_ACCOUNT"), os.Getenv("AZURE_STORAGE_KEY"), f.AzureCA
 		if options.AccountName == "" || options.AccountKey == "" {
 			return nil, UsageError(errors.New("set AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY to the name and an access key of the storage account"))
 		}
+	} else {
+		profile, err := store.LoadProfile(store.Profile{Endpoint: f.Endpoint, Region: f.Region, CAFile: f.CA})
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", store.ErrSettings, err)
+		}
+		f.Endpoint, f.Region, f.CA = profile.Endpoint, profile.Region, profile.CAFile
+		options.Endpoint, options.Region, options.Credentials, caFile = f.Endpoint, f.Region, profile.Credentials, f.CA
 	}
 	if caFile != "" {
 		ca, err := os.ReadFile(caFile)
@@ -96,11 +105,7 @@ func (f *StoreFlags) Open() (store.Store, error) {
 		}
 		options.CA = ca
 	}
-	opened, err := store.New(options)
-	if err != nil && at.Provider != v1alpha1.ProviderAzure && (options.AccessKeyID == "" || options.SecretAccessKey == "") {
-		return nil, fmt.Errorf("%w; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", err)
-	}
-	return opened, err
+	return store.New(options)
 }
 
 // folderAt is a folder that is there: one that was mistyped would be made, and be empty.
