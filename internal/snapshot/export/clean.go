@@ -25,7 +25,7 @@ var stateAnnotations = map[string][]string{
 
 // clean removes what the API server would refuse in a new object, or what would harm it, and returns warnings.
 func clean(l location, o *unstructured.Unstructured, keepStatus bool) (warnings []string) {
-	warnings = cleanSpec(l, o)
+	warnings = append(cleanSpec(l, o), warnOfAllocated(l, o)...)
 	if o.GetDeletionTimestamp() != nil {
 		warnings = append(warnings, "deletion had begun, so the snapshot may lack contents or dependents; prefer an earlier snapshot or --revision")
 		// These two belong to that deletion, and would decide how the next one treats dependents.
@@ -95,11 +95,6 @@ func cleanService(o *unstructured.Unstructured) (warnings []string) {
 	default:
 		remove(o, []string{"spec"}, "clusterIP", "clusterIPs")
 		warnings = append(warnings, "the Service gets a new cluster IP")
-	}
-	// Firewalls and load balancers outside the cluster know the node ports.
-	ports, _, _ := unstructured.NestedSlice(o.Object, "spec", "ports")
-	if slices.ContainsFunc(ports, func(item any) bool { p, _ := item.(map[string]any); return p["nodePort"] != nil }) {
-		warnings = append(warnings, "the Service keeps its node ports, and is refused if one is in use")
 	}
 	return warnings
 }
