@@ -22,7 +22,7 @@ type Grant struct {
 	// Path is binding, role and rule, e.g.
 	// "ClusterRoleBinding ops → ClusterRole impersonator, rule 2".
 	Path string
-	// BuiltIn is a binding that Kubernetes itself brings.
+	// BuiltIn is a binding that Kubernetes itself or kubeadm brings.
 	BuiltIn bool
 }
 
@@ -52,6 +52,11 @@ type bound struct {
 	role               rbacv1.RoleRef
 	subjects           []rbacv1.Subject
 	builtIn            bool
+}
+
+// isBuiltInFor is false for a subject that somebody has added to a binding of kubeadm.
+func (b bound) isBuiltInFor(s rbacv1.Subject) bool {
+	return b.builtIn || kubeadmSubjects[b.binding] == subjectName(s)
 }
 
 // bootstrapping marks what an API server creates for itself.
@@ -95,7 +100,7 @@ func (b bound) grants(p Power, rule int, n Names) []Grant {
 		if isController(s, n) {
 			continue
 		}
-		all = append(all, Grant{Subject: s, Power: p, BuiltIn: b.builtIn,
+		all = append(all, Grant{Subject: s, Power: p, BuiltIn: b.isBuiltInFor(s),
 			Path: fmt.Sprintf("%s → %s %s, rule %d", b.binding, b.role.Kind, b.role.Name, rule)})
 	}
 	return all

@@ -71,6 +71,12 @@ func JudgeIdentity(r RBAC, n Names) []Finding {
 	return findings
 }
 
+// kubeadmSubjects are the administrators and the API server, by the binding that kubeadm creates for them without a label.
+var kubeadmSubjects = map[string]string{
+	"ClusterRoleBinding kubeadm:cluster-admins":           "Group kubeadm:cluster-admins",
+	"ClusterRoleBinding kubeadm:apiserver-kubelet-client": "User kube-apiserver-kubelet-client",
+}
+
 // kubernetesOwn are the control plane and its administrators: who has these has
 // the cluster.
 func kubernetesOwn(g Grant) bool {
@@ -80,7 +86,8 @@ func kubernetesOwn(g Grant) bool {
 	if g.Subject.Kind == rbacv1.ServiceAccountKind {
 		return g.Subject.Namespace == metav1.NamespaceSystem
 	}
-	return strings.HasPrefix(g.Subject.Name, "system:")
+	isOfKubeadm := slices.Contains(slices.Collect(maps.Values(kubeadmSubjects)), subjectName(g.Subject))
+	return isOfKubeadm || strings.HasPrefix(g.Subject.Name, "system:")
 }
 
 func subjectName(s rbacv1.Subject) string {

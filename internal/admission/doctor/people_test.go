@@ -33,3 +33,18 @@ func TestJudgePeople(t *testing.T) {
 		}
 	}
 }
+
+func TestKubeadmsAdministratorsAreBuiltIn(t *testing.T) {
+	r := rbacOf(t, `
+ClusterRoles: [{metadata: {name: cluster-admin}, rules: [{apiGroups: ["*"], resources: ["*"], verbs: ["*"]}]}]
+ClusterRoleBindings:
+- metadata: {name: "kubeadm:cluster-admins"}
+  roleRef: {kind: ClusterRole, name: cluster-admin}
+  subjects: [{kind: Group, name: "kubeadm:cluster-admins"}, {kind: Group, name: "system:nodes"}]`)
+	if got := JudgeIdentity(r, DefaultNames()); len(got) != 1 || !strings.HasPrefix(got[0].Seen, "Group system:nodes may") {
+		t.Errorf("got %+v, want only the added group", got)
+	}
+	if got := JudgePeople(r, DefaultNames())[0].Seen; got != "RBAC allows Group system:nodes in all namespaces to restore clusters" {
+		t.Errorf("got %q, want only the added group", got)
+	}
+}
