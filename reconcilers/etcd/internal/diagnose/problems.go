@@ -89,7 +89,7 @@ func startObstacle(s *state.Observed, pod *corev1.Pod) Problem {
 	case e.Reason == "" || !AwaitsContainers(pod):
 		return Problem{}
 	case e.Reason == state.ReasonProvisioningFailed:
-		return Problem{strings.TrimPrefix(strings.TrimSuffix(PodProblem(s, pod).Text, ".")+"; its volume cannot be provisioned: "+note, "; "),
+		return Problem{afterPodProblem(s, pod, "its volume cannot be provisioned: "+note),
 			"Check spec.storage.class, which is " + ptr.Deref(s.Etcd.Spec.Storage.Class, "not set") + ", and the provisioner of that StorageClass"}
 	case e.Reason == state.ReasonFailedSandbox:
 		return Problem{"the pod's sandbox cannot be created: " + note, "Check the network plugin and the container runtime of node " + pod.Spec.NodeName}
@@ -110,7 +110,7 @@ func memberProblem(s *state.Observed, pod *corev1.Pod) Problem {
 	if !pod.DeletionTimestamp.IsZero() || pod.Status.Phase == corev1.PodFailed {
 		return PodProblem(s, pod)
 	}
-	return cmp.Or(memoryProblem(s, pod), startObstacle(s, pod), agentWait(s, pod), PodProblem(s, pod))
+	return cmp.Or(memoryProblem(s, pod), startObstacle(s, pod), unboundProblem(s, pod), agentWait(s, pod), PodProblem(s, pod))
 }
 
 // isNodeNotReady needs no Node. When a node stops reporting, the node lifecycle controller sets Ready

@@ -1,0 +1,52 @@
+package diagnose
+
+import (
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// provisionerAnnotation is set by Kubernetes when it hands a PVC to a storage driver.
+const provisionerAnnotation = "volume.kubernetes.io/storage-provisioner"
+
+// unboundProblem says why a pod's PVC gets no volume, where neither the scheduler nor a warning event does.
+func unboundProblem(s *state.Observed, pod *corev1.Pod) Problem {
+	for i := range render.MaxOrdinals {
+		if s.Names.Pod(i) != pod.Name {
+			continue
+		}
+		if p := whyUnbound(s, s.PVC(i)); p.Text != "" && pod.Spec.NodeName == "" {
+			return Problem{afterPodProblem(s, pod, p.Text), p.Remedy}
+		}
+	}
+	return Problem{}
+}
+
+func whyUnbound(s *state.Observed, pvc *corev1.PersistentVolumeClaim) Problem {
+	if pvc == nil || pvc.Status.Phase != corev1.ClaimPending || pvc.Spec.VolumeName != "" {
+		return Problem{}
+	}
+	class, provisioner := pvc.Spec.StorageClassName, pvc.Annotations[provisionerAnnotation]
+	switch {
+	case provisioner != "":
+		if s.Clock.Since(pvc.CreationTimestamp.Time) >= StartTimeout { // A working driver also takes a while.
+			return Problem{"provisioner " + provisioner + " has not created its volume",
+				"Check that this storage driver is installed and running, or change spec.storage.class"}
+		}
+	case class == nil: // Kubernetes fills in the default class as soon as there is one.
+		return Problem{"its PVC has no StorageClass, because the cluster has no default StorageClass",
+			"Set spec.storage.class to a class that kubectl get storageclass lists, or mark one as the default"}
+	case *class == "":
+		return Problem{"its PVC asks for a PersistentVolume without a StorageClass, and none fits",
+			"Create such a PersistentVolume for each member, or set spec.storage.class"}
+	}
+	return Problem{}
+}
+
+// afterPodProblem appends a cause to what the pod's status says.
+func afterPodProblem(s *state.Observed, pod *corev1.Pod, cause string) string {
+	return strings.TrimPrefix(strings.TrimSuffix(PodProblem(s, pod).Text, ".")+"; "+cause, "; ")
+}

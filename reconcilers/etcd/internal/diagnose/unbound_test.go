@@ -1,0 +1,48 @@
+package diagnose
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+func TestUnboundPVCsAreExplained(t *testing.T) {
+	const driver, onlyScheduler = "csi.example.com", "no node fits."
+	for name, c := range map[string]struct {
+		class               *string
+		provisioner, volume string
+		age                 time.Duration
+		want                string
+	}{
+		"no default class":   {want: "no node fits; its PVC has no StorageClass, because the cluster has no default StorageClass"},
+		"an empty class":     {class: new(""), want: "without a StorageClass, and none fits"},
+		"a missing driver":   {class: new("fast"), provisioner: driver, age: StartTimeout, want: driver + " has not created its volume"},
+		"a busy driver":      {class: new("fast"), provisioner: driver, want: onlyScheduler},
+		"waiting for a node": {class: new("fast"), age: StartTimeout, want: onlyScheduler},
+		"a chosen volume":    {volume: "kept", want: onlyScheduler},
+	} {
+		e, created := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "main"}}, metav1.Now()
+		s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Clock: clocktesting.NewFakeClock(created.Add(c.age))}
+		s.PVCs = []corev1.PersistentVolumeClaim{{
+			ObjectMeta: metav1.ObjectMeta{
+				Name: s.Names.PVC(1), CreationTimestamp: created, Annotations: map[string]string{provisionerAnnotation: c.provisioner},
+			},
+			Spec:   corev1.PersistentVolumeClaimSpec{StorageClassName: c.class, VolumeName: c.volume},
+			Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimPending},
+		}}
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Names.Pod(1)}}
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: onlyScheduler}}
+		got := memberProblem(s, pod)
+		if !strings.HasSuffix(got.Text, c.want) || strings.Contains(got.Remedy, "spec.storage.class") == (c.want == onlyScheduler) {
+			t.Errorf("%s: got %+v, want %q", name, got, c.want)
+		}
+	}
+}
