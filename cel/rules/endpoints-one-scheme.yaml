@@ -4,8 +4,9 @@ resource: externaletcdbackups
 path: spec
 expression: |
   self.endpoints.all(e, e.startsWith('https:')) || self.endpoints.all(e, e.startsWith('http:'))
+# The API server also evaluates this rule for an endpoint without a scheme, which no case can have because it breaks the schema.
 message: >-
-  Mixing http and https in spec.endpoints is refused: Quorate connects either to all members with TLS, or to none. Use the same scheme in every URL. (endpoints-one-scheme)
+  These spec.endpoints are refused: every URL needs a scheme, and all need the same one. Begin each with https://, as in https://192.0.2.10:2379, or each with http://. (endpoints-one-scheme)
 reason: FieldValueInvalid
 fieldPath: .endpoints
 layers: [crd, webhook, vap]

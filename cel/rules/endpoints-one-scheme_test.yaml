@@ -3,7 +3,7 @@ defaults:
   operation: CREATE
   new: {spec: {schedule: '@hourly', identityRef: {name: key}, objectStore: {bucket: backups}}}
   message: >-
-    Mixing http and https in spec.endpoints is refused: Quorate connects either to all members with TLS, or to none. Use the same scheme in every URL. (endpoints-one-scheme)
+    These spec.endpoints are refused: every URL needs a scheme, and all need the same one. Begin each with https://, as in https://192.0.2.10:2379, or each with http://. (endpoints-one-scheme)
 cases:
 - name: all with TLS
   new: {spec: {endpoints: ['https://192.0.2.10:2379', 'https://192.0.2.11:2379']}}
