@@ -11,4 +11,4 @@ cases:
 - {name: the default version, patch: {spec: {etcd: {auth: {users: [{name: app, login: Certificate, keys: [{prefix: /a/, access: Read}]}]}}}}, warnings: []}
 - {name: no users, patch: {spec: {etcd: {version: 3.6.11}}}, warnings: []}
 - {name: unchanged, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, version: 3.6.11, auth: {users: [{name: app, keys: [{prefix: /a/, access: Read}]}]}}}}, patch: {spec: {replicas: 5}}, warnings: []}
-- {name: by an update, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {rootPasswordSecretRef: {name: root}}}}}, patch: {spec: {etcd: {version: 3.6.11, auth: {users: [{name: app, keys: [{prefix: /a/, access: Read}]}]}}}}}
+- {name: by an update, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {}}}}, patch: {spec: {etcd: {version: 3.6.11, auth: {users: [{name: app, keys: [{prefix: /a/, access: Read}]}]}}}}}

@@ -10,4 +10,4 @@ cases:
 - {name: a slash, patch: {spec: {etcd: {auth: {users: [{name: app, login: Certificate, keys: [{prefix: /a/, access: Read}]}]}}}}, warnings: []}
 - {name: no users, patch: {spec: {etcd: {auth: {rootPasswordSecretRef: {name: root}}}}}, warnings: []}
 - {name: unchanged, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {users: [{name: app, keys: [{prefix: /a, access: Read}]}]}}}}, patch: {spec: {replicas: 5}}, warnings: []}
-- {name: by an update, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {rootPasswordSecretRef: {name: root}}}}}, patch: {spec: {etcd: {auth: {users: [{name: app, keys: [{prefix: /a, access: Read}]}]}}}}}
+- {name: by an update, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {}}}}, patch: {spec: {etcd: {auth: {users: [{name: app, keys: [{prefix: /a, access: Read}]}]}}}}}

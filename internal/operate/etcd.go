@@ -151,6 +151,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 // addAuthentication says so if a restore may enable or disable authentication. To disable it, the operation gets
 // the consent that the controller requires.
 func (p *EtcdPlan) addAuthentication(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup, base v1alpha1.Snapshot) {
+	p.warnOfStaleTokens(e)
 	followsSpec := e.Spec.Etcd != nil && e.Spec.Etcd.Auth != nil
 	isEnabled := e.Status.AuthenticationEnabled || listed.Of(b).WasAuthenticating()
 	if followsSpec || isEnabled == base.AuthenticationEnabled {
