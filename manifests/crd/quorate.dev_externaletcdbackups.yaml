@@ -357,9 +357,9 @@ spec:
                   self.retention * hours <= 24 * self.lifecycleExpirationDays &&
                   (!has(self.continuous) || duration(self.continuous.window).getSeconds() + 3600 * hours <= 86400 * self.lifecycleExpirationDays))[0]
             - fieldPath: .endpoints
-              message: 'Mixing http and https in spec.endpoints is refused: Quorate
-                connects either to all members with TLS, or to none. Use the same
-                scheme in every URL. (endpoints-one-scheme)'
+              message: 'These spec.endpoints are refused: every URL needs a scheme,
+                and all need the same one. Begin each with https://, as in https://192.0.2.10:2379,
+                or each with http://. (endpoints-one-scheme)'
               reason: FieldValueInvalid
               rule: self.endpoints.all(e, e.startsWith('https:')) || self.endpoints.all(e,
                 e.startsWith('http:'))

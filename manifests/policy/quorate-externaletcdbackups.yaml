@@ -96,9 +96,9 @@ spec:
       variables.spec == null || (
       variables.spec.endpoints.all(e, e.startsWith('https:')) || variables.spec.endpoints.all(e, e.startsWith('http:'))
       ) ? true : variables.spec == variables.oldSpec
-    message: 'Mixing http and https in spec.endpoints is refused: Quorate connects
-      either to all members with TLS, or to none. Use the same scheme in every URL.
-      (endpoints-one-scheme)'
+    message: 'These spec.endpoints are refused: every URL needs a scheme, and all
+      need the same one. Begin each with https://, as in https://192.0.2.10:2379,
+      or each with http://. (endpoints-one-scheme)'
     reason: Invalid
   variables:
   - expression: object.?spec.?objectStore.orValue(null)
