@@ -13,8 +13,8 @@ import (
 // Checker lets a backup find out early whether a restore could use its store.
 type Checker interface {
 	// CheckLink signs a link as a restore does, and opens it. It writes nothing, and passes if the store
-	// responds that the object does not exist. A transient failure is ErrUnreachable. Cause returns the
-	// remedy. No error contains the link.
+	// responds that the object does not exist. A transient failure is ErrUnreachable, unless the link takes
+	// another route than the store's own requests. Cause returns the remedy. No error contains the link.
 	CheckLink(ctx context.Context, name string) error
 	// Fingerprint is a hash of the location, the encryption settings and the Secret's credentials, with
 	// 32 characters. It stays the same when temporary credentials are renewed.
@@ -45,15 +45,20 @@ func checkLink(ctx context.Context, s Store, name, remedy string) error {
 	if err != nil {
 		return err
 	}
-	body, err := link.Open(ctx)
+	body, err := link.open(ctx, link.ownRoute) // A restore's pods lack this process's environment.
+	routeRemedy := link.routeRemedy()
 	status, responded := errors.AsType[linkStatus](err)
 	switch {
 	case err == nil:
 		return body.Close()
-	case !responded:
-		return fmt.Errorf("open a signed link: %w", err)
 	case status == http.StatusNotFound:
 		return nil
+	case routeRemedy != "" && responded:
+		return explain(ErrRefused, "the response was %w; %s; also %s", status, routeRemedy, remedy)
+	case routeRemedy != "":
+		return explained{fmt.Errorf("%w: %s", ErrRefused, err.Error()), "the store cannot be reached; " + routeRemedy}
+	case !responded:
+		return fmt.Errorf("open a signed link: %w", err)
 	case errors.Is(err, ErrUnreachable):
 		return explain(ErrUnreachable, "the store responded to a signed link with %w", status)
 	}

@@ -20,6 +20,8 @@ type Link struct {
 	URL string `json:"url"`
 	// CA is that of Options.
 	CA []byte `json:"ca,omitempty"`
+	// Proxy is the URL of the proxy that RouteLinks has chosen, if any.
+	Proxy string `json:"proxy,omitempty"`
 	// Expires is when the store stops accepting the link. A download that has begun by then goes on. A session
 	// token from a Secret does not reveal its end, and may end the link earlier. Earlier releases left it zero.
 	Expires time.Time `json:"expires,omitzero"`
@@ -31,6 +33,14 @@ func (l Link) HasExpired() bool { return !l.Expires.IsZero() && !time.Now().Befo
 // LinkTo signs a link to an object of a store that New made. Temporary credentials may make it valid
 // for less time than was asked for.
 func LinkTo(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
+	link, err := signLink(ctx, s, name, valid)
+	if through := linkRoute.Load(); through != nil && err == nil {
+		link.Proxy = through.proxyFor(link.URL)
+	}
+	return link, err
+}
+
+func signLink(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
 	switch s := s.(type) {
 	case *bucket:
 		return s.link(ctx, name, valid)
@@ -60,7 +70,14 @@ func (b *bucket) link(ctx context.Context, name string, valid time.Duration) (Li
 
 // Open reads the object once, with the deadlines of a store. No error has the link in it.
 func (l Link) Open(ctx context.Context) (io.ReadCloser, error) {
-	client, err := Options{CA: l.CA}.withDefaults().client()
+	if l.Proxy == "" { // Some platforms add a proxy to the environment of every pod.
+		return l.open(ctx, environmentRoute())
+	}
+	return l.open(ctx, l.ownRoute)
+}
+
+func (l Link) open(ctx context.Context, through route) (io.ReadCloser, error) {
+	client, err := Options{CA: l.CA}.withDefaults().clientThrough(through)
 	if err != nil {
 		return nil, err
 	}

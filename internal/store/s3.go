@@ -171,7 +171,9 @@ func (o Options) check() error {
 	return nil
 }
 
-func (o Options) client() (*patient, error) {
+func (o Options) client() (*patient, error) { return o.clientThrough(environmentRoute()) }
+
+func (o Options) clientThrough(through route) (*patient, error) {
 	var roots *x509.CertPool // nil are the system's
 	if len(o.CA) > 0 {
 		roots = x509.NewCertPool()
@@ -179,17 +181,15 @@ func (o Options) client() (*patient, error) {
 			return nil, fmt.Errorf("%w: the CA is not a PEM certificate", ErrSettings)
 		}
 	}
+	proxy := func(r *http.Request) (*url.URL, error) {
+		if err := dial.CheckHost(r.URL.Hostname()); err != nil { // A proxy would connect to any address.
+			return nil, err
+		}
+		return through(r.URL)
+	}
 	return &patient{timeout: o.Timeout, client: dial.NewHTTPClient(dial.HTTPOptions{
 		TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, Proxy: proxy, ConnectTimeout: min(dialTimeout, o.Timeout), IdleTimeout: idleTimeout,
 	})}, nil
-}
-
-// proxy is that of the environment. It would connect to any address.
-func proxy(r *http.Request) (*url.URL, error) {
-	if err := dial.CheckHost(r.URL.Hostname()); err != nil {
-		return nil, err
-	}
-	return http.ProxyFromEnvironment(r)
 }
 
 // retryer tries again what may pass by itself. Its bound is the number of attempts

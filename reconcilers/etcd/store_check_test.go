@@ -218,6 +218,20 @@ func TestStoreCheckStaysPassedForOneOperation(t *testing.T) {
 	want(storecheck.Waiting)
 }
 
+func TestStoreCheckPassesTheProxyOn(t *testing.T) {
+	l := settledLife(t, 1)
+	f := l.r.newFeatures(l.etcd())
+	checker := storecheck.Checker{State: f.state, Out: f.out, Live: l.r.Live, Apply: f.workload.Apply, Memory: &storecheck.Memory{}}
+	const proxy = "http://proxy.example.com:3128"
+	sign := func(context.Context) (store.Link, error) { return store.Link{URL: "link", Proxy: proxy}, nil }
+	if _, err := checker.Check(t.Context(), storecheck.Request{Operation: "first", Founder: "main-0", Identity: "store", Link: sign}); err != nil {
+		t.Fatal(err)
+	}
+	if link := render.LinkOf(one[*corev1.Pod](l.apiStore, "main-store")); link.Proxy != proxy || !strings.Contains(checker.Apply.StoreLink, proxy) {
+		t.Errorf("the pod has the link %+v, and the agents have %s", link, checker.Apply.StoreLink)
+	}
+}
+
 func TestStoreCheckPodIsSmall(t *testing.T) {
 	large := &v1alpha1.ComputeResources{Memory: new(resource.MustParse("8Gi"))}
 	e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Pod: &v1alpha1.PodSettings{Resources: &v1alpha1.PodResources{Requests: large, Limits: large}, Spread: v1alpha1.SpreadZone}}}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"time"
@@ -37,6 +38,8 @@ type StoreLink struct {
 	URL string `json:"url"`
 	// CA replaces the system's CAs.
 	CA []byte `json:"ca,omitempty"`
+	// Proxy replaces the proxy of the environment.
+	Proxy string `json:"proxy,omitempty"`
 }
 
 // StoreReport says whether an agent can read a snapshot.
@@ -85,7 +88,11 @@ func (l StoreLink) open(ctx context.Context) error {
 	if err != nil {
 		return errors.New("the link is invalid")
 	}
-	response, err := dial.NewHTTPClient(dial.HTTPOptions{TLS: config, Proxy: http.ProxyFromEnvironment, ConnectTimeout: StoreTimeout}).Do(request)
+	proxy := http.ProxyFromEnvironment
+	if l.Proxy != "" {
+		proxy = func(*http.Request) (*url.URL, error) { return url.Parse(l.Proxy) }
+	}
+	response, err := dial.NewHTTPClient(dial.HTTPOptions{TLS: config, Proxy: proxy, ConnectTimeout: StoreTimeout}).Do(request)
 	if err != nil {
 		return withoutAddress(err)
 	}

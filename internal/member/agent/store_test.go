@@ -62,3 +62,13 @@ func TestAgentTakesNoLinkFromARequest(t *testing.T) {
 		t.Errorf("the response is %s", got)
 	}
 }
+
+func TestAgentUsesTheProxyOfTheLink(t *testing.T) {
+	firewall := httptest.NewServer(http.NotFoundHandler())
+	defer firewall.Close()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, snapshotPrefix) }))
+	defer proxy.Close()
+	if err := (StoreLink{URL: firewall.URL, Proxy: proxy.URL}).open(t.Context()); err != nil {
+		t.Error(err)
+	}
+}

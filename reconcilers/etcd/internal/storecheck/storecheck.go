@@ -127,7 +127,7 @@ func (c *Checker) prepareLink(ctx context.Context, request Request) error {
 		}
 		m.link = link
 	}
-	content, err := json.Marshal(agent.StoreLink{URL: m.link.URL, CA: m.link.CA})
+	content, err := json.Marshal(agent.StoreLink{URL: m.link.URL, CA: m.link.CA, Proxy: m.link.Proxy})
 	c.Apply.StoreLink = string(content)
 	return err
 }

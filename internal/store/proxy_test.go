@@ -1,0 +1,88 @@
+package store
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+)
+
+func setProxyEnvironment(t *testing.T, proxy string) {
+	for name, value := range map[string]string{"HTTP_PROXY": proxy, "http_proxy": "", "NO_PROXY": "", "no_proxy": ""} {
+		t.Setenv(name, value)
+	}
+}
+
+// The check of a link must pass exactly if a pod, which has only the link, can open it.
+func TestLinksBehindAProxy(t *testing.T) {
+	firewall := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer firewall.Close()
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Proxy-Authorization") == "" {
+			w.WriteHeader(http.StatusProxyAuthRequired)
+		}
+	}))
+	defer proxy.Close()
+	account := func(user string) string { return "http://" + user + "@" + proxy.Listener.Addr().String() }
+	// Go uses no proxy for a loopback address. This address leads to the same listener.
+	endpoint := strings.Replace(firewall.URL, "127.0.0.1", "0.0.0.0", 1)
+	defer linkRoute.Store(nil)
+
+	for _, row := range []struct{ name, proxy, noProxy, cause string }{
+		{"only the manager has a proxy", "", "", "the manager uses a proxy and those pods have none"},
+		{"the pods have an account", account("pods:public"), "", ""},
+		{"the pods have no account", proxy.URL, "", "HTTP status 407; those pods use a proxy of their own"},
+		{"the store is exempt", account("pods:public"), "0.0.0.0", "those pods have none"},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			setProxyEnvironment(t, account("manager:hunter2"))
+			RouteLinks(row.proxy, "", row.noProxy)
+			s, err := New(Options{Endpoint: endpoint, Bucket: "backups", AccessKeyID: "id", SecretAccessKey: "key"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			works := row.cause == ""
+			checked := s.(Checker).CheckLink(t.Context(), "a")
+			if (checked == nil) != works || errors.Is(checked, ErrUnreachable) || !strings.Contains(Cause(checked), row.cause) {
+				t.Errorf("the check returns %v with the cause %q, want %q", checked, Cause(checked), row.cause)
+			}
+			link, err := LinkTo(t.Context(), s, "a", time.Hour)
+			if err != nil {
+				t.Fatal(err)
+			}
+			job, err := json.Marshal(link)
+			if visible := fmt.Sprint(string(job), checked, Cause(checked)); err != nil || strings.Contains(visible, "hunter2") {
+				t.Fatalf("a tenant sees %s, %v", visible, err)
+			}
+
+			setProxyEnvironment(t, "")
+			body, err := link.Open(t.Context())
+			if err == nil {
+				defer body.Close()
+			}
+			if (err == nil) != works {
+				t.Errorf("opening the link in a pod returns %v", err)
+			}
+		})
+	}
+}
+
+func TestCheckLinkProxy(t *testing.T) {
+	setProxyEnvironment(t, "manager:hunter2@proxy.example.com:3128")
+	for proxy, want := range map[string]string{
+		"":                                     "<nil>",
+		"proxy.example.com:3128":               "<nil>",
+		"http://pods:public@proxy.example.com": "<nil>",
+		"http://pods:hunter%32@other.example.com": "the URL has the password",
+		"http://pods:hunter2@proxy.example.com:x": "expected a URL",
+		"ftp://proxy.example.com":                 "expected a URL",
+	} {
+		if got := fmt.Sprint(CheckLinkProxy(proxy)); !strings.HasPrefix(got, want) || strings.Contains(got, "hunter") {
+			t.Errorf("%s: got %s, want %s", proxy, got, want)
+		}
+	}
+}
