@@ -20,7 +20,7 @@ import (
 )
 
 // SupportedMinors are the Kubernetes 1.x releases that rules are checked for.
-var SupportedMinors = []int{34, 35, 36, 37}
+var SupportedMinors = []int{33, 34, 35, 36, 37}
 
 // compatibilityVersions: a server compiles new expressions for the release
 // before its own, so that it can be rolled back, or for its own where that is

@@ -6,5 +6,5 @@ type: application
 # appVersion.
 version: 0.0.0
 appVersion: latest
-kubeVersion: ">=1.34.0-0"
+kubeVersion: ">=1.33.0-0"
 keywords: [etcd, quorum, operator, admission]

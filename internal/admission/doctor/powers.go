@@ -34,7 +34,7 @@ func allow(group string, resources, verbs []string, names ...string) rbacv1.Poli
 	return rbacv1.PolicyRule{APIGroups: []string{group}, Resources: resources, Verbs: verbs, ResourceNames: names}
 }
 
-// powers are the ways that Kubernetes 1.34 to 1.37 knows. A user name of a
+// powers are the ways that Kubernetes 1.33 to 1.37 knows. A user name of a
 // ServiceAccount is impersonated as that ServiceAccount, never as a user.
 func powers(n Names) []Power {
 	return append(directPowers(n), indirectPowers()...)

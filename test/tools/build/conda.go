@@ -18,7 +18,7 @@ const condaTimeout = 10 * time.Minute
 
 // condaKubernetes maps a Kubernetes minor to the patch release that is installed from
 // conda-forge. It can be older than the tool module's, and newer minors are not packaged.
-var condaKubernetes = map[string]string{"1.34": "1.34.3"}
+var condaKubernetes = map[string]string{"1.33": "1.33.4", "1.34": "1.34.3"}
 
 // condaHelm is the release of Helm that is installed from conda-forge.
 const condaHelm = "4.2.0"

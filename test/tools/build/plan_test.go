@@ -88,7 +88,7 @@ func TestEveryMinorOfThisRepositoryHasAPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, minor := range []string{"1.34", "1.37"} {
+	for _, minor := range []string{"1.33", "1.34", "1.37"} {
 		p, err := makePlan(root, minor)
 		if err != nil {
 			t.Fatal(err)
