@@ -92,8 +92,12 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.StringVar(&o.NodeName, "node-name", fromEnv("NODE_NAME", o.NodeName), "Name of the Node that this replica runs on. Leave empty outside the cluster.")
 	flags.StringArrayVar(&o.CloudIdentity, "cloud-identity", nil, "Allow backups without a credentials Secret to use the manager's cloud identity, for one namespace and bucket: NAMESPACE=s3://BUCKET/PREFIX, or NAMESPACE=azure+https://HOST/CONTAINER/PREFIX for Azure. Can be repeated.")
 	flags.StringSliceVar(&o.AllowAddresses, "allow-addresses", nil, "CIDRs of loopback, link-local or metadata addresses that the controllers may connect to when a resource specifies them. By default all such addresses are blocked.")
+	flags.StringVar(&o.RestoreHTTPSProxy, "restore-https-proxy", "",
+		"Proxy through which the pods that restore an Etcd reach https stores. The users of the Etcd's namespace can read this URL.")
+	flags.StringVar(&o.RestoreHTTPProxy, "restore-http-proxy", "", "The same as --restore-https-proxy, for http stores.")
+	flags.StringVar(&o.RestoreNoProxy, "restore-no-proxy", "", "Stores that the pods of a restore reach directly, in the format of NO_PROXY.")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
-	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll), "What this process runs: all, controllers or webhook. A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA.")
+	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll), "What this process runs: all, controllers, webhook or external-backups. A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA. external-backups serves only ExternalEtcdBackups, and needs no webhook.")
 	flags.StringSliceVar(&o.WatchNamespaces, "watch-namespaces", nil, "Namespaces whose objects the controllers reconcile. Defaults to all namespaces.")
 	flags.BoolVar(&o.DisableEtcd, "disable-etcd", false, "Do not run the controllers for Etcds and their backups and operations.")
 	flags.BoolVar(&o.DisableTalos, "disable-talos", false, "Do not run the controllers for Talos clusters, machines, backups and operations.")

@@ -34,6 +34,11 @@ controllers:
   etcd: true
   talos: true
 
+# Install only the CRD, the controller and the permissions for ExternalEtcdBackups, without the
+# webhook. This overrides controllers. Unless tolerations are set, the manager then tolerates
+# the taints of control plane nodes.
+externalBackupsOnly: false
+
 # Let the manager write the Secrets that spec.etcd.tls and spec.etcd.auth need. An admission
 # policy limits it to Secrets of its own type.
 manageSecrets: true
@@ -52,10 +57,23 @@ webhook:
   # firewalls between the control plane and the nodes already allow. It does not conflict
   # with the kubelet, which listens on the node's address.
   port: 10250
+  # Run the webhook in the node's network, if the API server cannot reach pods. Port 10250 then
+  # becomes 10270. The probes and the metrics use the next two ports, on loopback only.
+  hostNetwork: false
   # A Secret in the manager's namespace whose ca.crt signs the API servers' client
   # certificates. If set, the webhook rejects all other clients. Configure the API servers
   # first, as described in docs/operate/security.md.
   clientCASecret: ""
+  # Additional environment variables, volumes and mounts of the webhook's own pods.
+  extraEnv: []
+  volumes: []
+  volumeMounts: []
+  # If one of these is set, even to an empty value, it replaces the top-level value in those pods.
+  # resources: {}
+  # nodeSelector: {}
+  # tolerations: []
+  # affinity: {}
+  # topologySpreadConstraints: []
 
 # How to handle a change to an Etcd's pods, PVCs, StatefulSet, Services, ConfigMap or
 # PodDisruptionBudget that would break quorum or lose data: Deny, Warn or Off.
@@ -92,6 +110,9 @@ tolerations: []
 affinity: {}
 podLabels: {}
 podAnnotations: {}
+# Replaces the default, which prefers different nodes. A constraint without a labelSelector
+# selects the pods of its own Deployment.
+topologySpreadConstraints: []
 # Annotations of the manager's ServiceAccount, such as eks.amazonaws.com/role-arn or
 # azure.workload.identity/client-id for a cloud identity. Azure also needs a label in podLabels.
 # See docs/operate/backup-stores.md for which backups can use that identity.
@@ -100,6 +121,24 @@ serviceAccountAnnotations: {}
 # Additional flags of the manager and the webhook, such as --learner-grace=5m.
 # See docs/reference/cli.md.
 extraArgs: []
+
+# Additional environment variables, volumes and mounts of the manager.
+extraEnv: []
+volumes: []
+volumeMounts: []
+
+# The manager's proxy for object stores, such as http://proxy.example.com:3128, and the hosts,
+# domains and CIDRs that bypass it. No other pod gets these values.
+http_proxy: ""
+https_proxy: ""
+no_proxy: ""
+
+# The same for the pods that download a snapshot when an Etcd is restored. Those pods run in the
+# Etcd's namespace, whose users can read the proxy's URL, including any password.
+restorePods:
+  http_proxy: ""
+  https_proxy: ""
+  no_proxy: ""
 
 metrics:
   # Create a Service for the metrics of all manager replicas.

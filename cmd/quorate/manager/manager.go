@@ -20,9 +20,10 @@ const (
 
 // The values of Options.Role.
 const (
-	RoleAll         = manager.RoleAll
-	RoleControllers = manager.RoleControllers
-	RoleWebhook     = manager.RoleWebhook
+	RoleAll             = manager.RoleAll
+	RoleControllers     = manager.RoleControllers
+	RoleWebhook         = manager.RoleWebhook
+	RoleExternalBackups = manager.RoleExternalBackups
 )
 
 // MinRestoreHold is the lowest Options.RestoreHold.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -44,7 +45,7 @@ func (c Config) judgeWarnings(me string, warnings []string) Finding {
 	case me == c.Names.Controller():
 		return Finding{Unknown, "you are authenticated as the controller, which is exempt from the webhook",
 			"Run this command as another user, for example with --as."}
-	case len(warnings) > 0:
+	case slices.ContainsFunc(warnings, func(w string) bool { return !strings.Contains(w, unservedPolicy) }):
 		return Finding{Warning, fmt.Sprintf("a dry-run request returned warnings that differ from those of this version's webhook: %q", warnings),
 			"Compare the manager's version with the output of quorate version."}
 	}

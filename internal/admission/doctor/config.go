@@ -60,7 +60,7 @@ type Prober interface {
 
 // Config is an examination's input.
 type Config struct {
-	// Rules reads AdmissionRules. It may be nil.
+	// Rules reads AdmissionRules and Quorate's other objects. It may be nil.
 	Rules      kube.Reader
 	Kube       kubernetes.Interface
 	Extensions apiextensionsclient.Interface
@@ -80,6 +80,8 @@ type Config struct {
 	Timeout time.Duration
 	// Now is the clock; the system's if nil.
 	Now func() time.Time
+
+	confinement confinement
 }
 
 const defaultTimeout = 5 * time.Second

@@ -17,7 +17,7 @@ import (
 func checkCRDs(ctx context.Context, c Config) []Finding {
 	var findings []Finding
 	for _, want := range c.Expected.CRDs {
-		missing := Finding{Failed, fmt.Sprintf("CRD %s is missing", want.Name), "Install it: kubectl apply -k manifests/crd."}
+		missing := Finding{Failed, fmt.Sprintf("CRD %s is missing", want.Name), installCRD}
 		live, problem := one(ctx, c, "CRD "+want.Name, "get customresourcedefinitions.apiextensions.k8s.io", missing,
 			func(ctx context.Context) (*apiextensionsv1.CustomResourceDefinition, error) {
 				return c.Extensions.ApiextensionsV1().CustomResourceDefinitions().Get(ctx, want.Name, metav1.GetOptions{})
@@ -33,6 +33,8 @@ func checkCRDs(ctx context.Context, c Config) []Finding {
 	}
 	return summed(findings, fmt.Sprintf("the %d CRDs have the rules and the schema of this version", len(c.Expected.CRDs)))
 }
+
+const installCRD = "Install it: kubectl apply -k manifests/crd."
 
 const updateCRDs = "Install the CRDs of this version: kubectl apply -k manifests/crd. If the installed ones are newer, upgrade the quorate CLI."
 

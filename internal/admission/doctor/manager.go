@@ -27,6 +27,9 @@ func checkManager(ctx context.Context, c Config) []Finding {
 	if problem != nil {
 		return []Finding{*problem}
 	}
+	if c.confinement.externalBackupsOnly {
+		return []Finding{judgeControllers(deployment)}
+	}
 	findings, serving := []Finding{judgeReplicas(deployment)}, deployment
 	switch webhook, err := read(ctx, c, func(ctx context.Context) (*appsv1.Deployment, error) {
 		return c.Kube.AppsV1().Deployments(c.Names.Namespace).Get(ctx, c.Names.WebhookDeployment, metav1.GetOptions{})

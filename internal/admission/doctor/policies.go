@@ -6,9 +6,12 @@ import (
 	"slices"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -154,5 +157,23 @@ func checkProtection(ctx context.Context, c Config) []Finding {
 	if len(parts) > 0 {
 		return []Finding{{Failed, fmt.Sprintf("policy %s or its binding differs from this version's in %s", name, list(parts)), wayOut}}
 	}
-	return []Finding{{State: OK, Seen: "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it"}}
+	const protected = "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it"
+	return append([]Finding{{State: OK, Seen: protected}}, checkNamespaceLabel(ctx, c)...)
+}
+
+// checkNamespaceLabel is for Helm, which creates the namespace without the label that the policy goes by.
+func checkNamespaceLabel(ctx context.Context, c Config) []Finding {
+	name := c.Names.Namespace
+	namespace, err := read(ctx, c, func(ctx context.Context) (*corev1.Namespace, error) {
+		return c.Kube.CoreV1().Namespaces().Get(ctx, name, metav1.GetOptions{})
+	})
+	switch {
+	case apierrors.IsNotFound(err): // checkManager reports that nothing is installed there.
+	case err != nil:
+		return []Finding{c.unread("namespace "+name, "get namespaces", err)}
+	case namespace.Labels["app.kubernetes.io/name"] != "quorate":
+		return []Finding{{Warning, fmt.Sprintf("namespace %s is not protected from deletion", name),
+			"Label it: " + shell.Command("kubectl", "label", "--overwrite", "namespace", name, "app.kubernetes.io/name=quorate") + "."}}
+	}
+	return nil
 }

@@ -40,8 +40,9 @@ func Run(ctx context.Context, c Config) (Report, error) {
 	if _, err := c.version(ctx); err != nil && !apierrors.IsForbidden(err) {
 		return Report{}, fmt.Errorf("get the API server's version: %w", err)
 	}
+	c.confinement = c.readConfinement(ctx)
 	var r Report
-	for _, q := range questions {
+	for _, q := range c.confinement.questions() {
 		if err := ctx.Err(); err != nil {
 			return r, fmt.Errorf("run check %s: %w", q.name, err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -86,6 +87,13 @@ func TestFaults(t *testing.T) {
 			_, err = api.Update(ctx, p, metav1.UpdateOptions{})
 			return err
 		}, Failed, "policy quorate-protection or its binding differs from this version's in validations"},
+		{"a namespace that Helm has created", "crd-protection", func(c *clinic) error {
+			return c.kube.Tracker().Add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
+		}, Warning, "namespace quorate-system is not protected from deletion"},
+		{"silence in a namespace that is not watched", "webhook-answers", func(c *clinic) error {
+			c.config.Prober = prober{warnings: []string{"Validation failed for ValidatingAdmissionPolicy 'quorate-unserved'"}}
+			return nil
+		}, Failed, "a dry-run request was admitted without the expected warning, so the API server is not calling the webhook"},
 		{"no Deployment", "manager", func(c *clinic) error {
 			return c.kube.AppsV1().Deployments(namespace).Delete(ctx, "quorate-manager", metav1.DeleteOptions{})
 		}, Failed, "Deployment quorate-system/quorate-manager is missing"},

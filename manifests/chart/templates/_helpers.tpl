@@ -4,9 +4,9 @@
 {{- if $i.digest }}@{{ $i.digest }}{{ else }}:{{ $i.tag | default .Chart.AppVersion }}{{ end }}
 {{- end }}
 
-{{/* 86% of the memory limit if it is given in Mi or Gi, and otherwise empty. */}}
+{{/* 86% of the memory limit if it is given in Mi or Gi, and otherwise empty. It takes a container's resources. */}}
 {{- define "quorate.softMemoryLimit" -}}
-{{- $limit := dig "limits" "memory" "" .Values.resources | toString -}}
+{{- $limit := dig "limits" "memory" "" (. | default dict) | toString -}}
 {{- $unit := regexFind "(Mi|Gi)$" $limit -}}
 {{- if $unit -}}
 {{- $mebibytes := mul (regexFind "^[0-9]+" $limit | int) (ternary 1024 1 (eq $unit "Gi")) -}}
@@ -19,10 +19,17 @@
 {{- if ne (toString .) "false" }}true{{ end }}
 {{- end }}
 
+{{/* Non-empty if the controllers of a kind run. It takes the root, and "etcd" or "talos". */}}
+{{- define "quorate.runs" -}}
+{{- $values := (index . 0).Values.AsMap }}
+{{- if not $values.externalBackupsOnly }}{{ include "quorate.isOn" (dig "controllers" (index . 1) true $values) }}{{ end }}
+{{- end }}
+
 {{/* The pod settings that the manager and the webhook share. It takes the root and a component. */}}
 {{- define "quorate.podTemplate" -}}
 {{- $component := index . 1 }}
-{{- with index . 0 -}}
+{{- with index . 0 }}
+{{- $own := ternary .Values.webhook (dict) (eq $component "webhook") -}}
 metadata:
   labels:
     app.kubernetes.io/name: quorate
@@ -44,15 +51,23 @@ spec:
   imagePullSecrets:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with .Values.nodeSelector }}
+  {{- with dig "nodeSelector" .Values.nodeSelector $own }}
   nodeSelector:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with .Values.tolerations }}
+  {{- with dig "tolerations" .Values.tolerations $own }}
   tolerations:
     {{- toYaml . | nindent 4 }}
+  {{- else }}
+  {{- if .Values.externalBackupsOnly }}
+  # The cluster may have no workers, or keep them from etcd's port.
+  tolerations:
+  - {key: node-role.kubernetes.io/control-plane, operator: Exists}
+  - {key: node-role.kubernetes.io/etcd, operator: Exists}
+  - {key: CriticalAddonsOnly, operator: Exists}
   {{- end }}
-  {{- with .Values.affinity }}
+  {{- end }}
+  {{- with dig "affinity" .Values.affinity $own }}
   affinity:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -67,6 +82,10 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   topologySpreadConstraints:
+  {{- $selector := dict "matchLabels" (dict "app.kubernetes.io/name" "quorate" "app.kubernetes.io/component" $component) }}
+  {{- range dig "topologySpreadConstraints" .Values.topologySpreadConstraints $own }}
+  {{- set (deepCopy .) "labelSelector" (dig "labelSelector" $selector .) | list | toYaml | nindent 2 }}
+  {{- else }}
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname
     whenUnsatisfiable: ScheduleAnyway
@@ -75,20 +94,23 @@ spec:
         app.kubernetes.io/name: quorate
         app.kubernetes.io/component: {{ $component }}
     matchLabelKeys: [pod-template-hash]
+  {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* The container settings that the manager and the webhook share. */}}
+{{/* The container settings that the manager and the webhook share. It takes the root, and the fields of the probes' address. */}}
 {{- define "quorate.container" -}}
-image: {{ include "quorate.image" . }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- $root := index . 0 }}
+{{- $probes := index . 1 -}}
+image: {{ include "quorate.image" $root }}
+imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 readinessProbe:
-  httpGet: {path: /readyz, port: probes}
+  httpGet: {path: /readyz, {{ $probes -}} }
   periodSeconds: 2
   failureThreshold: 1
   timeoutSeconds: 3
 livenessProbe:
-  httpGet: {path: /healthz, port: probes}
+  httpGet: {path: /healthz, {{ $probes -}} }
   periodSeconds: 10
   failureThreshold: 6
   timeoutSeconds: 3

@@ -5,10 +5,13 @@ kept on uninstall, because deleting a CRD deletes all its objects. The policies 
 controller by its user name, which contains the release's namespace.
 */ -}}
 {{- $header := "(?s)^#.*?\n---\n" }}
-{{- range $_, $crd := .Files.Glob "files/crd/*.yaml" }}
+{{- $crds := ternary "*" "quorate.dev_externaletcdbackups" (not .Values.externalBackupsOnly) }}
+{{- range $_, $crd := .Files.Glob (printf "files/crd/%s.yaml" $crds) }}
 ---
 {{ regexReplaceAll $header (toString $crd) "" | replace "\n  annotations:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n" }}
 {{- end }}
+{{- /* The CRD of ExternalEtcdBackups has every rule that refuses one, and deleting it deletes no data. */}}
+{{- if not .Values.externalBackupsOnly }}
 {{- $shipped := "!= 'system:serviceaccount:quorate-system:quorate-controller'" }}
 {{- $own := printf "!= 'system:serviceaccount:%s:quorate-controller'" .Release.Namespace }}
 {{- range $_, $policy := .Files.Glob "files/policy/*.yaml" }}
@@ -24,4 +27,5 @@ controller by its user name, which contains the release's namespace.
 {{- range $_, $policy := .Files.Glob "files/protection/*.yaml" }}
 ---
 {{ toString $policy | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}
+{{- end }}
 {{- end }}

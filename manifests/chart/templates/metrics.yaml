@@ -84,7 +84,12 @@ metadata:
     {{- end }}
 spec:
   {{- $manual := "https://github.com/quorate/quorate/blob/main/docs" }}
-  {{- .Files.Get "files/alerts.yaml" | replace $manual (.Values.metrics.manualURL | default $manual | trimSuffix "/") | nindent 2 }}
+  {{- $alerts := .Files.Get "files/alerts.yaml" }}
+  {{- if or .Values.externalBackupsOnly .Values.webhook.hostNetwork }}
+  {{- /* Prometheus has no webhook to scrape, so this alert would always fire. */}}
+  {{- $alerts = regexReplaceAll "  - alert: QuorateWebhookDown\n(    .*\n)+" $alerts "" }}
+  {{- end }}
+  {{- $alerts | replace $manual (.Values.metrics.manualURL | default $manual | trimSuffix "/") | nindent 2 }}
 {{- end }}
 {{- if .Values.metrics.dashboard }}
 ---

@@ -25,6 +25,11 @@ func quorate(t *testing.T, actor, stdin string, args ...string) cluster.Result {
 	t.Helper()
 	access, err := shared.Access(actor)
 	must(t, err)
+	return quorateWith(t, access, stdin, args...)
+}
+
+func quorateWith(t *testing.T, access *cluster.Access, stdin string, args ...string) cluster.Result {
+	t.Helper()
 	cmd := exec.CommandContext(t.Context(), shared.Binary, args...)
 	cmd.Env = []string{"KUBECONFIG=" + access.Kubeconfig, "HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}
 	cmd.Stdin = strings.NewReader(stdin)

@@ -200,16 +200,16 @@ func TestChart(t *testing.T) {
 	helm(t, c, "install", "quorate", chart, "--namespace="+ns)
 }
 
+// renderChart returns the chart's objects for an argument of --set.
+func renderChart(t *testing.T, set string) map[string]string {
+	t.Helper()
+	chart := filepath.Join(shared.Root, "manifests", "chart")
+	return objects(t, helm(t, shared.Cluster, "template", "quorate", chart, "--namespace=quorate-system", "--set="+set))
+}
+
 // TestChartValues: each value changes what it says, and nothing else.
 func TestChartValues(t *testing.T) {
-	render := func(set string) map[string]string {
-		args := []string{"template", "quorate", filepath.Join(shared.Root, "manifests", "chart"), "--namespace=quorate-system"}
-		if set != "" {
-			args = append(args, "--set="+set)
-		}
-		return objects(t, helm(t, shared.Cluster, args...))
-	}
-	before := render("")
+	before := renderChart(t, "")
 	for _, c := range []struct {
 		set  string
 		want []string // lines and whole objects that go, and that come
@@ -243,7 +243,7 @@ func TestChartValues(t *testing.T) {
 		{"metrics.serviceMonitor=true", []string{"+Service quorate-metrics", "+ServiceMonitor quorate"}},
 		{"networkPolicy.enabled=true", []string{"+NetworkPolicy quorate-manager"}},
 	} {
-		if got := changes(before, render(c.set)); !slices.Equal(got, c.want) {
+		if got := changes(before, renderChart(t, c.set)); !slices.Equal(got, c.want) {
 			t.Errorf("%s changes %q, want %q", c.set, got, c.want)
 		}
 	}
@@ -251,7 +251,7 @@ func TestChartValues(t *testing.T) {
 		"Deny": "4 webhooks, 0 that warn, policies: true", "Warn": "4 webhooks, 2 that warn, policies: false",
 		"Off": "2 webhooks, 0 that warn, policies: false", "false": "2 webhooks, 0 that warn, policies: false",
 	} {
-		all := render("componentProtection=" + mode)
+		all := renderChart(t, "componentProtection="+mode)
 		webhooks := all["ValidatingWebhookConfiguration quorate-gate"]
 		got := fmt.Sprintf("%d webhooks, %d that warn, policies: %t", strings.Count(webhooks, "clientConfig:"),
 			min(strings.Count(webhooks, "path: /gate/warn"), strings.Count(webhooks, "failurePolicy: Ignore")), all["ValidatingAdmissionPolicy quorate-pods-controller-exempt"] != "")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -58,6 +59,16 @@ type controllers struct {
 	delayer  *shutdownDelayer
 	// on is false where nothing but the gate is wanted.
 	on bool
+	// wereSetUp is set once this replica has been able to compete for the lease.
+	wereSetUp atomic.Bool
+}
+
+// ready is the readiness of a manager in an installation without a webhook.
+func (c *controllers) ready(*http.Request) error {
+	if !c.wereSetUp.Load() {
+		return errors.New("the controllers have not been set up; see the manager's log")
+	}
+	return nil
 }
 
 func newControllers(o Options, engine *cel.Engine, registry prometheus.Registerer, jobs *restores) (*controllers, error) {
@@ -129,8 +140,10 @@ func (c *controllers) once(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.agentImage, err = agentImage(ctx, t.live, c.options); err != nil {
-		return err
+	if !c.options.DisableEtcd {
+		if t.agentImage, err = agentImage(ctx, t.live, c.options); err != nil {
+			return err
+		}
 	}
 	if t.recovery, err = c.readsRecoveryKinds(ctx, t.live); err != nil {
 		return err
@@ -153,6 +166,7 @@ func (c *controllers) once(ctx context.Context) error {
 	if err := m.Add(c.delayer.term(ctx)); err != nil {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
+	c.wereSetUp.Store(true)
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
 }
 
@@ -192,8 +206,9 @@ func (c *controllers) readsKinds(ctx context.Context, live client.Reader, disabl
 		return err
 	}
 	// An API server that has just started refuses every kind, so the oldest one is asked for first.
-	if err := probe(&v1alpha1.EtcdList{}); err != nil {
-		return false, fmt.Errorf("list the Etcds: %w", err)
+	kind, oldest := c.options.oldestKind()
+	if err := probe(oldest); err != nil {
+		return false, fmt.Errorf("list the %s: %w", kind, err)
 	}
 	var err error
 	for _, list := range lists {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/admission/doctor"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/manifests"
@@ -38,6 +40,8 @@ type driftWatch struct {
 	log        logr.Logger
 	// told holds the drift that an Event has told of, by CRD.
 	told map[string]bool
+	// withoutEvents is for a manager that may not write to the namespace default.
+	withoutEvents bool
 }
 
 func newDriftWatch(o Options, client kubernetes.Interface, extensions apiextensionsclient.Interface, metrics *webhooks.Metrics) (*driftWatch, error) {
@@ -45,9 +49,14 @@ func newDriftWatch(o Options, client kubernetes.Interface, extensions apiextensi
 	if err != nil {
 		return nil, fmt.Errorf("load the CRDs: %w", err)
 	}
+	if o.Role == RoleExternalBackups {
+		want = slices.DeleteFunc(want, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
+			return crd.Spec.Names.Plural != v1alpha1.ResourceExternalEtcdBackups
+		})
+	}
 	return &driftWatch{
 		namespace: o.Namespace, want: want, client: client, extensions: extensions,
-		metrics: metrics, log: o.Log.WithName("drift"), told: map[string]bool{},
+		metrics: metrics, log: o.Log.WithName("drift"), told: map[string]bool{}, withoutEvents: o.Role == RoleExternalBackups,
 	}, nil
 }
 
@@ -97,6 +106,9 @@ func driftOf(want, live *apiextensionsv1.CustomResourceDefinition) string {
 }
 
 func (d *driftWatch) tell(ctx context.Context, live *apiextensionsv1.CustomResourceDefinition, seen string) error {
+	if d.withoutEvents {
+		return nil
+	}
 	host, err := os.Hostname()
 	if err != nil {
 		host = "manager"

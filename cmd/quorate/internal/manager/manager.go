@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/webhooks"
 )
 
@@ -45,6 +46,7 @@ func Run(ctx context.Context, o Options) error {
 		o.Log.WithName("outside").V(1).Info("request to a user-specified server failed", "why", err.Error())
 	})
 	snapshot.LimitScratch(snapshot.Scratch{Size: o.ScratchSize, KeepFreePercent: o.KeepFreePercent})
+	store.RouteLinks(o.RestoreHTTPProxy, o.RestoreHTTPSProxy, o.RestoreNoProxy)
 	r, err := newReplica(o)
 	if err != nil {
 		return err
@@ -53,7 +55,7 @@ func Run(ctx context.Context, o Options) error {
 }
 
 // replica is what runs in one process. server is nil in RoleControllers, and drift, kept, audit, work and
-// jobs are nil in RoleWebhook.
+// jobs are nil in RoleWebhook. RoleExternalBackups has only drift, work and the endpoints.
 type replica struct {
 	keeper *certs.Keeper
 	server *webhooks.Server
@@ -79,7 +81,7 @@ type outside struct {
 }
 
 func newReplica(o Options) (*replica, error) {
-	o.Config = kube.Bound(o.Config) // Every client of the process is made from this.
+	o.Config = kube.Bound(withoutProxy(o.Config)) // Every client of the process is made from this.
 	// A client's timeout would also end its watches. Every other call of these clients has a deadline.
 	watching := rest.CopyConfig(o.Config)
 	watching.Timeout = 0
@@ -108,6 +110,9 @@ func assemble(o Options, out outside) (*replica, error) {
 	metrics, err := webhooks.NewMetrics(out.registry)
 	if err != nil {
 		return nil, err
+	}
+	if o.Role == RoleExternalBackups {
+		return assembleExternalBackups(o, out, metrics)
 	}
 	keeper, err := newKeeper(o, out, metrics)
 	if err != nil {
@@ -153,6 +158,26 @@ func assemble(o Options, out outside) (*replica, error) {
 	}
 	r.work, err = newControllers(o, engine, out.registry, r.jobs)
 	return r, err
+}
+
+// assembleExternalBackups leaves out every part that needs permissions for admission or for other kinds.
+func assembleExternalBackups(o Options, out outside, metrics *webhooks.Metrics) (*replica, error) {
+	o.DisableEtcd, o.DisableTalos = true, true
+	drift, err := newDriftWatch(o, out.client, out.extensions, metrics)
+	if err != nil {
+		return nil, err
+	}
+	jobs, err := newRestores(o) // It also has the cloud identities.
+	if err != nil {
+		return nil, err
+	}
+	work, err := newControllers(o, nil, out.registry, jobs)
+	if err != nil {
+		return nil, err
+	}
+	return &replica{
+		drift: drift, work: work, health: healthEndpoint(o.HealthAddress, work.ready), scrape: metricsEndpoint(o.MetricsAddress, out.registry),
+	}, nil
 }
 
 func newKeeper(o Options, out outside, metrics *webhooks.Metrics) (*certs.Keeper, error) {
@@ -220,21 +245,25 @@ func (r *replica) run(ctx context.Context) error {
 	group, others := errgroup.WithContext(others)
 	working, end := whileBoth(ctx, others)
 	defer end()
-	if r.work != nil {
+	if r.jobs != nil {
 		r.work.delayer.leave = leave
 		// First: a restore goes on from its folder before anybody asks the API server, which
 		// may be away for want of it.
 		group.Go(func() error { return r.jobs.run(working) })
-		group.Go(func() error { return r.drift.run(others) })
 		group.Go(func() error { r.kept.run(working); return nil })
 		group.Go(func() error { r.audit.Run(working); return nil })
+	}
+	if r.work != nil {
+		group.Go(func() error { return r.drift.run(others) })
 		group.Go(func() error { return r.work.run(working) })
 	}
 	if r.server != nil {
 		group.Go(func() error { r.rules.Report(others, r.name); return nil })
 	}
-	group.Go(func() error { return r.rules.Run(others) })
-	group.Go(func() error { return r.keeper.Run(others) })
+	if r.keeper != nil {
+		group.Go(func() error { return r.rules.Run(others) })
+		group.Go(func() error { return r.keeper.Run(others) })
+	}
 	group.Go(func() error { return r.health.serve(others) })
 	group.Go(func() error { return r.scrape.serve(others) })
 	group.Go(func() error {

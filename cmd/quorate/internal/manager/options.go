@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cluster"
 	"github.com/quorate/quorate/reconcilers/etcd"
 	"github.com/quorate/quorate/webhooks"
@@ -36,6 +37,8 @@ const (
 	RoleControllers = "controllers"
 	// RoleWebhook writes nothing to the API server. A process with another role maintains its CA.
 	RoleWebhook = "webhook"
+	// RoleExternalBackups runs only the controller for ExternalEtcdBackups, in an installation without a webhook.
+	RoleExternalBackups = "external-backups"
 )
 
 // Options are what one replica is started with.
@@ -87,10 +90,13 @@ type Options struct {
 	// CloudIdentity lists the namespaces and buckets whose backups may use the manager's own
 	// credentials, as NAMESPACE=s3://BUCKET/PREFIX or NAMESPACE=azure+https://HOST/CONTAINER/PREFIX.
 	CloudIdentity []string
+	// RestoreHTTPProxy, RestoreHTTPSProxy and RestoreNoProxy stand for HTTP_PROXY, HTTPS_PROXY and NO_PROXY when
+	// a pod downloads a snapshot for an Etcd. The users of the Etcd's namespace can read the proxy's URL.
+	RestoreHTTPProxy, RestoreHTTPSProxy, RestoreNoProxy string
 	// GateOnly leaves the controllers out.
 	GateOnly bool
 	// Role is RoleWebhook or RoleControllers for a process that runs only that part. RoleAll, or
-	// an empty string, runs both.
+	// an empty string, runs both. RoleExternalBackups implies DisableEtcd and DisableTalos.
 	Role string
 	// WatchNamespaces confines the controllers. If it is empty, they serve all namespaces.
 	WatchNamespaces []string
@@ -150,8 +156,14 @@ func (o Options) Validate() error {
 			return fmt.Errorf("%w: %s must not be empty", ErrOptions, required.name)
 		}
 	}
-	if !slices.Contains([]string{"", RoleAll, RoleControllers, RoleWebhook}, o.Role) {
-		return fmt.Errorf("%w: --role must be %s, %s or %s, got %q", ErrOptions, RoleAll, RoleControllers, RoleWebhook, o.Role)
+	if !slices.Contains([]string{"", RoleAll, RoleControllers, RoleWebhook, RoleExternalBackups}, o.Role) {
+		return fmt.Errorf("%w: --role must be %s, %s, %s or %s, got %q", ErrOptions, RoleAll, RoleControllers, RoleWebhook, RoleExternalBackups, o.Role)
+	}
+	if err := store.CheckLinkProxy(o.RestoreHTTPProxy); err != nil {
+		return fmt.Errorf("%w: --restore-http-proxy: %w", ErrOptions, err)
+	}
+	if err := store.CheckLinkProxy(o.RestoreHTTPSProxy); err != nil {
+		return fmt.Errorf("%w: --restore-https-proxy: %w", ErrOptions, err)
 	}
 	for _, namespace := range o.WatchNamespaces {
 		if len(validation.IsDNS1123Label(namespace)) > 0 {

@@ -26,9 +26,22 @@ func cacheOptions(o Options) cache.Options {
 	return options
 }
 
-// disablesExternal reports whether ExternalEtcdBackups are ignored. Only the roles of the Etcd and
-// Talos controllers let the manager read Secrets.
-func (o Options) disablesExternal() bool { return o.DisableEtcd && o.DisableTalos }
+// disablesExternal reports whether ExternalEtcdBackups are ignored. Without the Etcd and Talos
+// controllers, only an installation for RoleExternalBackups lets the manager read Secrets.
+func (o Options) disablesExternal() bool {
+	return o.DisableEtcd && o.DisableTalos && o.Role != RoleExternalBackups
+}
+
+// oldestKind returns the plural and a list of a kind that every installation of these controllers has.
+func (o Options) oldestKind() (string, client.ObjectList) {
+	switch {
+	case !o.DisableEtcd:
+		return "Etcds", &v1alpha1.EtcdList{}
+	case !o.DisableTalos:
+		return "TalosEtcdBackups", &v1alpha1.TalosEtcdBackupList{}
+	}
+	return "ExternalEtcdBackups", &v1alpha1.ExternalEtcdBackupList{}
+}
 
 // scopedReader lists only the objects that this manager is responsible for, and may read. The Etcd and
 // Talos controllers list each other's kinds in all namespaces, because a restore affects them all.

@@ -1,13 +1,17 @@
 package manager
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	kubefake "k8s.io/client-go/kubernetes/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -37,6 +41,22 @@ func TestListsStayWithinTheManagersScope(t *testing.T) {
 		r, etcds, backups := scopedReader{api, c.options}, &v1alpha1.EtcdList{}, &v1alpha1.TalosEtcdBackupList{}
 		if r.List(t.Context(), etcds) != nil || r.List(t.Context(), backups) != nil || len(etcds.Items) != c.etcds || len(backups.Items) != c.backups {
 			t.Errorf("%+v: got %d Etcds and %d backups", c, len(etcds.Items), len(backups.Items))
+		}
+	}
+}
+
+// startingServer refuses every list, as an API server does before it has loaded the roles.
+type startingServer struct{ client.Reader }
+
+func (startingServer) List(context.Context, client.ObjectList, ...client.ListOption) error {
+	return apierrors.NewForbidden(schema.GroupResource{}, "", nil)
+}
+
+func TestStartingAPIServerDisablesNoBackups(t *testing.T) {
+	for i, o := range []Options{{}, {DisableEtcd: true}, {DisableEtcd: true, DisableTalos: true, Role: RoleExternalBackups}} {
+		c := &controllers{options: o}
+		if _, err := c.readsKinds(t.Context(), scopedReader{startingServer{}, o}, "", &v1alpha1.ExternalEtcdBackupList{}); err == nil {
+			t.Errorf("case %d: the controllers would start without ExternalEtcdBackups", i)
 		}
 	}
 }

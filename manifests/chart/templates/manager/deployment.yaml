@@ -1,6 +1,9 @@
-{{- $separate := include "quorate.isOn" .Values.webhook.separate }}
+{{- $servesWebhook := not (or .Values.externalBackupsOnly (include "quorate.isOn" .Values.webhook.separate)) }}
+{{- if and $servesWebhook .Values.webhook.hostNetwork }}
+{{- fail "webhook.hostNetwork needs webhook.separate=true, because the controllers must not run in the node's network" }}
+{{- end }}
 {{- $scratch := merge (dict) (dig "scratch" (dict) .Values.AsMap) (dict "size" "120Gi" "request" "1Gi") }}
-{{- $clientCA := ternary .Values.webhook.clientCASecret "" (empty $separate) -}}
+{{- $clientCA := ternary .Values.webhook.clientCASecret "" $servesWebhook -}}
 # The controllers. One replica is the leader, and the others stand by.
 apiVersion: apps/v1
 kind: Deployment
@@ -38,9 +41,12 @@ spec:
           secretName: {{ . }}
           items: [{key: ca.crt, path: ca.crt}]
       {{- end }}
+      {{- with .Values.volumes }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
       containers:
       - name: manager
-        {{- include "quorate.container" . | nindent 8 }}
+        {{- include "quorate.container" (list . "port: probes") | nindent 8 }}
         resources:
           {{- merge (deepCopy (.Values.resources | default dict)) (dict "requests" (dict "ephemeral-storage" $scratch.request)) | toYaml | nindent 10 }}
         args:
@@ -63,6 +69,11 @@ spec:
         {{- end }}
         {{- if ne (toString $scratch.size) "120Gi" }}
         - --scratch-size={{ $scratch.size }}
+        {{- end }}
+        {{- range $name, $value := .Values.restorePods }}
+        {{- with $value }}
+        - {{ printf "--restore-%s=%s" (replace "_" "-" $name) . | quote }}
+        {{- end }}
         {{- end }}
         {{- with .Values.extraArgs }}
         {{- toYaml . | nindent 8 }}
@@ -92,7 +103,7 @@ spec:
           {{- with .Values.etcdImage }}
           value: {{ . | quote }}
           {{- end }}
-        {{- with include "quorate.softMemoryLimit" . }}
+        {{- with include "quorate.softMemoryLimit" .Values.resources }}
         # Set below the memory limit, so that garbage is collected before an OOM kill.
         - name: GOMEMLIMIT
           value: {{ . }}
@@ -102,7 +113,20 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        {{- if $separate }}
+        {{- range $name := list "http_proxy" "https_proxy" "no_proxy" }}
+        {{- with index $.Values $name }}
+        - name: {{ upper $name }}
+          value: {{ quote . }}
+        {{- end }}
+        {{- end }}
+        {{- with .Values.extraEnv }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if .Values.externalBackupsOnly }}
+        - name: QUORATE_ROLE
+          value: external-backups
+        ports:
+        {{- else if not $servesWebhook }}
         # A new pod is not ready before a pod of the webhook is, so this Deployment's rollout
         # status covers both.
         - name: QUORATE_ROLE
@@ -130,4 +154,7 @@ spec:
         - name: webhook-clients
           mountPath: /etc/quorate/webhook-clients
           readOnly: true
+        {{- end }}
+        {{- with .Values.volumeMounts }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.externalBackupsOnly -}}
 {{- range ternary (list "manager") (list "manager" "webhook") (empty (include "quorate.isOn" .Values.webhook.separate)) }}
 ---
 # A node drain must not evict the last replica.
@@ -16,4 +17,5 @@ spec:
     matchLabels:
       app.kubernetes.io/name: quorate
       app.kubernetes.io/component: {{ . }}
+{{- end }}
 {{- end }}

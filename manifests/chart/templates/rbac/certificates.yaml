@@ -1,3 +1,4 @@
+{{- if not .Values.externalBackupsOnly -}}
 # Access to the Secret that holds the webhook's CA. RBAC cannot restrict create to a name,
 # so it is restricted to the namespace.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -31,3 +32,4 @@ subjects:
 - kind: ServiceAccount
   name: quorate-controller
   namespace: {{ .Release.Namespace }}
+{{- end }}

@@ -1,5 +1,5 @@
 {{- define "quorate.controller.namespaced" }}
-{{- if include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap) }}
+{{- if include "quorate.runs" (list . "etcd") }}
 # Reconcile Etcds, with their backups and operations.
 - apiGroups: [quorate.dev]
   resources: [etcds, etcdbackups, etcdoperations]
@@ -8,7 +8,7 @@
   resources: [etcds/status, etcdbackups/status, etcdoperations/status, etcds/scale]
   verbs: [get, update, patch]
 {{- end }}
-{{- if include "quorate.isOn" (dig "controllers" "talos" true .Values.AsMap) }}
+{{- if include "quorate.runs" (list . "talos") }}
 # Reconcile Talos clusters, with their machines, backups and operations.
 - apiGroups: [quorate.dev]
   resources: [talosclusters, talosmachines, talosetcdbackups, talosoperations]
@@ -21,7 +21,7 @@
   resources: [talosoperations]
   verbs: [create]
 {{- end }}
-{{- if or (include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap)) (include "quorate.isOn" (dig "controllers" "talos" true .Values.AsMap)) }}
+{{- if or (include "quorate.runs" (list . "etcd")) (include "quorate.runs" (list . "talos")) }}
 # Back up clusters that Quorate does not run.
 - apiGroups: [quorate.dev]
   resources: [externaletcdbackups]
@@ -97,8 +97,32 @@
   resources: [events]
   verbs: [create]
 {{- end }}
+{{- define "quorate.externalBackups.namespaced" }}
+# Back up clusters that Quorate does not run.
+- apiGroups: [quorate.dev]
+  resources: [externaletcdbackups]
+  verbs: [get, list, watch]
+- apiGroups: [quorate.dev]
+  resources: [externaletcdbackups/status]
+  verbs: [patch]
+# Read the credentials and the key that a backup names. Secrets are never listed.
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get]
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create, patch]
+{{- end }}
+{{- define "quorate.externalBackups.cluster" }}
+# Detect drift between the installed CRD and that of this version.
+- apiGroups: [apiextensions.k8s.io]
+  resources: [customresourcedefinitions]
+  resourceNames: [externaletcdbackups.quorate.dev]
+  verbs: [get]
+{{- end }}
+{{- $rules := ternary "quorate.controller" "quorate.externalBackups" (not .Values.externalBackupsOnly) }}
 {{- $purpose := "The controller's permissions for Quorate's own resources and installation." }}
-{{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-controller" "account" "quorate-controller" "namespaced" (include "quorate.controller.namespaced" .) "cluster" (include "quorate.controller.cluster" .)) }}
+{{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-controller" "account" "quorate-controller" "namespaced" (include (print $rules ".namespaced") .) "cluster" (include (print $rules ".cluster") .)) }}
 ---
 # The leader election Lease. RBAC cannot restrict create to a name.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -116,10 +140,12 @@ rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [create]
+{{- if not .Values.externalBackupsOnly }}
 # Find the manager's own image, and the state of the webhook's pods.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list]
+{{- end }}
 # Record leader election events, which use the core Events API.
 - apiGroups: [""]
   resources: [events]

@@ -58,7 +58,7 @@
   resources: [nodes]
   verbs: [list]
 {{- end }}
-{{- if include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap) }}
+{{- if include "quorate.runs" (list . "etcd") }}
 {{- $purpose := "The objects that belong to an Etcd. Users choose their names, so the rules cannot list any." }}
 {{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-etcd" "account" "quorate-controller" "namespaced" (include "quorate.etcd.namespaced" .) "cluster" (include "quorate.etcd.cluster" .)) }}
 {{- end }}

@@ -3,7 +3,7 @@
   resources: [secrets]
   verbs: [create, patch]
 {{- end }}
-{{- if and (include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap)) (include "quorate.isOn" .Values.manageSecrets) }}
+{{- if and (include "quorate.runs" (list . "etcd")) (include "quorate.isOn" .Values.manageSecrets) }}
 ---
 # RBAC cannot restrict the creation of Secrets by name or by type, so this policy does. The type of a
 # Secret is immutable, which keeps the controller from changing any Secret that it has not created.

@@ -1,4 +1,4 @@
-{{- if include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap) }}
+{{- if include "quorate.runs" (list . "etcd") }}
 # In a foreground deletion and in the deletion of a namespace, Kubernetes deletes an Etcd's pods,
 # Services and Secrets without waiting for its finalizer. If the Etcd shares its cluster, the other
 # members would lose their quorum. This policy refuses those requests, which Kubernetes repeats, until

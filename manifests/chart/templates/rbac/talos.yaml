@@ -31,7 +31,7 @@
 - apiGroups: [storage.k8s.io]
   resources: [volumeattachments]
   verbs: [list]
-{{- if or .Values.watchNamespaces (not (include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap))) }}
+{{- if or .Values.watchNamespaces (not (include "quorate.runs" (list . "etcd"))) }}
 # A restore checks that its object store is no Service of the cluster, and replaces the pods
 # of the network plugin. Otherwise the role quorate-etcd grants both.
 - apiGroups: [""]
@@ -42,7 +42,7 @@
   verbs: [delete]
 {{- end }}
 {{- end }}
-{{- if include "quorate.isOn" (dig "controllers" "talos" true .Values.AsMap) }}
+{{- if include "quorate.runs" (list . "talos") }}
 {{- $purpose := "Additional permissions for reconciling TalosClusters and TalosMachines." }}
 {{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-talos" "account" "quorate-controller" "namespaced" (include "quorate.talos.namespaced" .) "cluster" (include "quorate.talos.cluster" .)) }}
 {{- end }}

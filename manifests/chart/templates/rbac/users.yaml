@@ -1,3 +1,4 @@
+{{- if not .Values.externalBackupsOnly -}}
 # Roles for users. The first three are aggregated into the built-in view, edit and admin
 # roles. None of them can write status, which only the controller does.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -88,3 +89,4 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [etcds, talosclusters]
   verbs: [override]
+{{- end }}

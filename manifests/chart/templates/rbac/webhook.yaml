@@ -37,6 +37,7 @@
   resourceNames: [quorate-gate]
   verbs: [get]
 {{- end }}
+{{- if not .Values.externalBackupsOnly }}
 {{- $separate := include "quorate.isOn" .Values.webhook.separate }}
 {{- $purpose := "The webhook writes only the status of AdmissionRules. It signs its serving certificate with a CA that the manager maintains." }}
 {{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-webhook" "account" (ternary "quorate-controller" "quorate-webhook" (empty $separate)) "namespaced" (include "quorate.webhook.namespaced" .) "cluster" (include "quorate.webhook.cluster" .)) }}
@@ -78,4 +79,5 @@ subjects:
 - kind: ServiceAccount
   name: quorate-webhook
   namespace: {{ .Release.Namespace }}
+{{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.externalBackupsOnly -}}
 # The webhooks fail closed, but match only Quorate's own kinds and the objects that belong
 # to an Etcd. Other objects are not affected. Deleting this object disables the webhooks.
 #
@@ -104,3 +105,4 @@ webhooks:
       request.operation == "DELETE" || !(
       {{- .Files.Get "files/condition.cel" | trim | nindent 6 }}
       )
+{{- end }}

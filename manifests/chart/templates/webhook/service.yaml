@@ -1,3 +1,4 @@
+{{- if not .Values.externalBackupsOnly -}}
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,3 +16,4 @@ spec:
     port: 443
     targetPort: webhook
     protocol: TCP
+{{- end }}
