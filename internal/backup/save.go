@@ -46,11 +46,18 @@ func (r Repository) Save(ctx context.Context, p changes.Point, o SaveOptions) (S
 	if err != nil {
 		return Saved{}, fmt.Errorf("find the highest revision in the object store: %w", err)
 	}
+	named, err := r.Named(ctx, p.Base.Name) // A listing drops the members.
+	if err != nil {
+		return Saved{}, err
+	}
 	f, err := r.buildToSave(ctx, p, o.Raw)
 	if err != nil {
 		return Saved{}, err
 	}
 	defer func() { _ = f.Erase() }() // Removing the directory reports what is left.
+	if len(named.Base.Members) > 0 { // The metadata can have the live list, which is more reliable than the database's.
+		f.Members = named.Base.Members
+	}
 	raised := max(floor, o.Floor, p.Revision) + snapshot.RevisionBump
 	saved := Saved{Content: f.Inspection, Revision: p.Revision, StartRevision: raised, Warnings: saveWarnings(p, f.Inspection)}
 	path := f.Path
@@ -71,11 +78,7 @@ func (r Repository) buildToSave(ctx context.Context, p changes.Point, raw bool) 
 		return r.BuildWithHistory(ctx, p)
 	}
 	// The checksum shows that this is the file which the metadata describes, so it need not be read again.
-	named, err := r.Named(ctx, p.Base.Name) // A listing drops the members.
-	if err != nil {
-		return f, err
-	}
-	f.Inspection = snapshot.Inspection{Revision: p.Revision, Compacted: p.Base.OldestRevision, Members: named.Base.Members}
+	f.Inspection = snapshot.Inspection{Revision: p.Revision, Compacted: p.Base.OldestRevision}
 	f.Path = filepath.Join(r.Scratch, "raw.db")
 	f.Erase = func() error { return os.Remove(f.Path) }
 	return f, r.downloadTo(ctx, f.Path, p.Base)

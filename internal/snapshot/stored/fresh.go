@@ -43,6 +43,8 @@ type Quorum struct {
 	Revision  int64
 	// Members are the IDs of the members.
 	Members []uint64
+	// listed describes the members, by name. It is empty if only their IDs could be read.
+	listed []snapshot.Member
 }
 
 // doubt is why a snapshot may be older than what a quorum said before it was taken; nil if

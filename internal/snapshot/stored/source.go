@@ -152,7 +152,9 @@ func quorumOf(found etcd.ProbeResult) Quorum {
 	q := Quorum{ClusterID: found.ClusterID, Revision: found.Revision}
 	for _, m := range found.Members {
 		q.Members = append(q.Members, m.ID)
+		q.listed = append(q.listed, snapshot.Member{ID: string(etcd.FormatID(m.ID)), Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
 	}
+	slices.SortFunc(q.listed, func(a, b snapshot.Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	return q
 }
 

@@ -46,6 +46,9 @@ type Taking struct {
 	// Origin, if it is set, identifies what the snapshot was built from. If the store refuses to overwrite the object
 	// of an earlier attempt with the same Origin, that object is used. Two builds have equal data, but not equal bytes.
 	Origin string
+
+	// liveMembers, if it is set, takes the place of the database's members in the metadata.
+	liveMembers []snapshot.Member
 }
 
 // Take stores a snapshot of the first source whose snapshot is shown to be of now, reads it
@@ -78,6 +81,11 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 func (t Taking) fresh(ctx context.Context, meta snapshot.Meta, s Source, quorum Quorum) (snapshot.Meta, error) {
 	if quorum.ClusterID != 0 {
 		meta.EtcdClusterID = string(etcd.FormatID(quorum.ClusterID))
+	}
+	// An external cluster is restored with the members in the metadata. The database of an older etcd 3.5 can have removed
+	// members, and lack the names and promotions of members that joined later (etcd issue 19557).
+	if meta.External != nil {
+		t.liveMembers = quorum.listed
 	}
 	meta.Quorum = &snapshot.Quorum{Answered: true, Revision: quorum.Revision}
 	return t.transfer(ctx, meta, s, func(found snapshot.Meta) error { return quorum.doubt(found, lastOf(t.Earlier, found.EtcdClusterID)) })
@@ -183,6 +191,9 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 		if err := t.compare(ctx, meta.Name, found.Sum); err != nil {
 			return meta, fmt.Errorf("verify %s: %w", meta.Name, err)
 		}
+	}
+	if len(t.liveMembers) > 0 {
+		found.Members = t.liveMembers
 	}
 	stored := withInspection(meta, found)
 	stored.Size, stored.PlainSize, stored.Sum, stored.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum

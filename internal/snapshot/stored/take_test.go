@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -54,15 +55,15 @@ func (o open) Close() error {
 	return nil
 }
 
-type found struct{}
+type found struct{ members []snapshot.Member }
 
-func (found) Inspect(_ context.Context, path string) (snapshot.Inspection, error) {
+func (f found) Inspect(_ context.Context, path string) (snapshot.Inspection, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return snapshot.Inspection{}, err
 	}
 	size, sum, err := snapshot.Check(file)
-	return snapshot.Inspection{Revision: 7, Size: size, Sum: sum}, errors.Join(err, file.Close())
+	return snapshot.Inspection{Revision: 7, Size: size, Sum: sum, Members: f.members}, errors.Join(err, file.Close())
 }
 
 func must(t *testing.T, err error) {
@@ -125,6 +126,28 @@ func TestEtcdIsLetGoBeforeTheStoreIsAsked(t *testing.T) {
 	}
 	if left, err := os.ReadDir(scratch); err != nil || len(left) > 0 {
 		t.Errorf("%v is left on the disk, %v", left, err)
+	}
+}
+
+func TestExternalSnapshotListsTheLiveMembers(t *testing.T) {
+	stale := found{[]snapshot.Member{{ID: "b", Learner: true}, {ID: "a", Name: "first"}, {ID: "c", Name: "removed"}}}
+	live := etcd.ProbeResult{Revision: 7, Members: []etcd.Listed{{ID: 0xb, Name: "joined", PeerURLs: []string{"url"}}, {ID: 0xa, Name: "first"}}}
+	database := make([]byte, 4096)
+	sum := sha256.Sum256(database)
+	taking := Taking{Store: newStore(t), Key: newKey(t), Inspector: stale, Scratch: t.TempDir(), Now: time.Now}
+	meta := snapshot.Meta{Name: snapshot.SnapshotName(time.Unix(0, 0)), External: &snapshot.External{}}
+	_, err := taking.Take(t.Context(), meta, []Source{{
+		Open: func(context.Context) (io.ReadCloser, error) {
+			return io.NopCloser(bytes.NewReader(append(database, sum[:]...))), nil
+		},
+		Standing: func(context.Context) (Standing, error) { return Standing{Leader: 1}, nil },
+		Quorum:   func(context.Context) (Quorum, error) { return quorumOf(live), nil },
+	}})
+	must(t, err)
+	meta, err = (&Beside{Store: taking.Store, Key: taking.Key}).Meta(t.Context(), meta.Name)
+	must(t, err)
+	if got, want := fmt.Sprint(meta.Members), "[{a first [] false} {b joined [url] false}]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
