@@ -144,7 +144,7 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 		size = info.Size()
 	}
 	step, passes := "checking the snapshot", int64(2) // One pass for the checksum, and one for the keys.
-	if job.Do == JobReseal {
+	if job.Do == JobReseal || job.Do == JobDataDir {
 		// etcd's restore reports no progress, and keeps a record of each page in memory.
 		step, passes = "raising the snapshot's revision", 4
 		job.Limits.Time, job.Limits.Memory = job.Limits.Time*time.Duration(1+size>>30), job.Limits.Memory+size/64
@@ -230,6 +230,7 @@ const (
 	JobRebuild = "rebuild"
 	JobShrink  = "shrink"
 	JobLeases  = "leases"
+	JobDataDir = "datadir"
 )
 
 // Job is what the parent writes to the child: one line of JSON. After it the child's
@@ -252,6 +253,9 @@ type Job struct {
 	// Entries and Revision are the arguments of Rebuild.
 	Entries  string `json:"entries,omitempty"`
 	Revision int64  `json:"revision,omitempty"`
+	// Member and Cluster are the arguments of BuildDataDir.
+	Member  string         `json:"member,omitempty"`
+	Cluster InitialCluster `json:"cluster,omitempty"`
 }
 
 // Limits bound a child.

@@ -56,6 +56,7 @@ needed. Otherwise you need the same access as for quorate backup keys.`,
 	cmd.Flags().StringVar(&d.prefix, "prefix", "", prefixUsage)
 	cmd.Flags().BoolVar(&d.summaryOnly, "summary", false, "Print only the summary.")
 	d.from.addScratchFlag(cmd)
+	addSkipHashCheckFlag(cmd)
 	d.from.addTargetFlags(cmd, "", "Start from")
 	d.to.addTargetFlags(cmd, "to-", "Compare with")
 	o.addFlags(cmd)

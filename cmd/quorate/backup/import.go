@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"time"
@@ -31,6 +32,15 @@ const (
 const memberDatabaseWarning = "Warning: a member's database file has no checksum, and may lack the cluster's last writes: " +
 	"those that were only in the member's write-ahead log, and those that the member had not received."
 
+func warnOfFile(stderr io.Writer, file *stored.File) {
+	if file.MemberDatabase {
+		fmt.Fprintln(stderr, memberDatabaseWarning)
+	}
+	if file.HadWrongChecksum {
+		fmt.Fprintln(stderr, wrongChecksumWarning)
+	}
+}
+
 func newImportCommand(o *options) *cobra.Command {
 	var file stored.FileOptions
 	cmd := &cobra.Command{
@@ -55,6 +65,7 @@ patch the EtcdBackup, the snapshot is listed at once, and otherwise within 30 mi
 	}
 	cmd.Flags().BoolVar(&file.MemberDatabase, "member-database", false, "Accept the database file of a stopped member (member/snap/db), which may lack the last writes.")
 	cmd.Flags().StringVar(&file.Scratch, "scratch", "", "Directory for a temporary copy of the snapshot. Defaults to the system's temporary directory.")
+	addSkipHashCheckFlag(cmd)
 	o.addFlags(cmd)
 	return cmd
 }
@@ -79,6 +90,7 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the snapshot to be checked, stored and verified")
 	ctx, cancel := progress.WithTimeout(cmd.Context(), importPatience)
 	defer cancel()
+	how.SkipHashCheck = skipsHashCheck(cmd)
 	file, err := stored.OpenFile(ctx, path, how)
 	if errors.Is(err, stored.ErrNoChecksum) {
 		return fmt.Errorf("%w; to import a member's database file, pass --member-database", err)
@@ -86,9 +98,7 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 		return progress.Explain(ctx, err)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	if file.MemberDatabase {
-		fmt.Fprintln(cmd.ErrOrStderr(), memberDatabaseWarning)
-	}
+	warnOfFile(cmd.ErrOrStderr(), file)
 	if w, is := o.inspector.(*snapshot.Worker); is {
 		w.SortDir = cmp.Or(how.Scratch, os.TempDir()) // The file's own directory may be read-only.
 	}
@@ -97,7 +107,7 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 		Name: snapshot.SnapshotName(now), Time: now, Namespace: namespace, Cluster: b.BackupSpec().ClusterRef.Name, KeyFingerprint: keys.Key.Fingerprint(),
 	}, file.Path)
 	if err != nil {
-		return fmt.Errorf("import %s: %w", path, progress.Explain(ctx, err))
+		return fmt.Errorf("import %s: %w", path, explainChecksum(progress.Explain(ctx, err)))
 	}
 	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the snapshot to be listed")
 	if err := o.awaitListing(cmd.Context(), b, meta.Name); err != nil && isExternal(b) {

@@ -24,8 +24,8 @@ import (
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
-const saveHelp = `Write a snapshot, a time or a revision as an ordinary snapshot file, and print the etcdutl
-command that restores it on each member. Without SNAPSHOT, --time, --revision or --latest,
+const saveHelp = `Write a snapshot, a time or a revision as an ordinary snapshot file, and print the
+commands that restore it on each member. Without SNAPSHOT, --time, --revision or --latest,
 the newest snapshot is saved. The command changes no cluster.
 
 The file's revision is raised above all that the object store has, and is marked as compacted,
@@ -33,7 +33,9 @@ so that no client sees the revision go back. Alarms and a downgrade are cleared.
 none of this, and keeps the history.
 
 The file is not encrypted, and only you can read it. Temporary files are written beside it,
-so its directory needs room for two copies. You need the same access as for quorate backup keys.`
+so its directory needs room for two copies. You need the same access as for quorate backup keys.
+
+` + dataDirHelp
 
 type saveOptions struct {
 	source
@@ -54,18 +56,30 @@ type saved struct {
 type memberCommand struct {
 	Member  string `json:"member,omitempty"`
 	Command string `json:"command"`
+	// DataDirCommand needs no etcdutl. A raw file has none, because its revision may have to be raised by more than a billion.
+	DataDirCommand string `json:"dataDirCommand,omitempty"`
 }
 
 func newSaveCommand(o *options) *cobra.Command {
 	var s saveOptions
+	var d dataDirOptions
 	cmd := &cobra.Command{
 		Use:   "save BACKUP [SNAPSHOT] --output-file FILE",
-		Short: "Write a snapshot file that etcdutl can restore",
+		Short: "Write a snapshot file, or a member's data directory",
 		Long:  saveHelp,
 		Example: `  quorate backup save hourly -n shop --time 2030-01-02T15:04:05Z --output-file etcd.db
-  quorate backup save --store s3://backups/prod --identity identity.txt --latest --output-file etcd.db`,
-		Args: cli.UsageArgs(cobra.RangeArgs(1, 2)),
+  quorate backup save --store s3://backups/prod --identity identity.txt --latest --output-file etcd.db
+  quorate backup save --file etcd.db --output-data-dir /var/lib/etcd --name a --initial-cluster a=https://192.0.2.10:2380`,
+		Args: cli.UsageArgs(func(cmd *cobra.Command, args []string) error {
+			if wantsDataDir(cmd) {
+				return nil // saveDataDir explains why it takes none.
+			}
+			return cobra.RangeArgs(1, 2)(cmd, args)
+		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if wantsDataDir(cmd) {
+				return o.saveDataDir(cmd, d, args)
+			}
 			if err := cmp.Or(s.setArgs(args), s.checkFlags(cmd), s.checkPath()); err != nil {
 				return err
 			}
@@ -82,12 +96,13 @@ func newSaveCommand(o *options) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&s.path, "output-file", "", "Path of the snapshot file to write. Required.")
+	flags.StringVar(&s.path, "output-file", "", "Path of the snapshot file to write. Required, except with --output-data-dir.")
 	flags.BoolVar(&s.overwrite, "overwrite", false, "Replace the file if it exists.")
 	flags.BoolVar(&s.raw, "raw", false, "Write the snapshot unchanged, with its revision, history and alarms.")
-	flags.StringVar(&s.dataDir, "data-dir", "", "Data directory in the printed etcdutl commands. Defaults to MEMBER.etcd.")
+	flags.StringVar(&s.dataDir, "data-dir", "", "Data directory in the printed commands. Defaults to MEMBER.etcd.")
 	flags.StringVar(&s.snapshot, "snapshot", "", "The same as the argument SNAPSHOT.")
 	s.addTargetFlags(cmd, "", "Save")
+	d.addFlags(cmd)
 	o.addFlags(cmd)
 	return cmd
 }
@@ -142,11 +157,17 @@ func (w *workspace) save(ctx context.Context, s saveOptions) (saved, error) {
 	if err != nil {
 		return saved{}, err
 	}
-	for _, warning := range f.Warnings {
+	for _, warning := range append(f.Warnings, memberWarnings(f.Content.Members)...) {
 		fmt.Fprintln(w.stderr, "Warning:", warning)
 	}
 	fmt.Fprintf(w.stderr, "Wrote %s at revision %d. The file is not encrypted.\n", s.path, f.Revision)
 	commands := s.restoreCommands(f.Content, f.StartRevision)
+	if w.output == "table" && !s.raw {
+		fmt.Fprintln(w.stderr, "To restore the file without etcdutl, copy it to each member, and run that member's command:")
+		for _, c := range commands {
+			fmt.Fprintln(w.stderr, " ", c.DataDirCommand)
+		}
+	}
 	return saved{File: s.path, Snapshot: p.Base.Name, Revision: f.Revision, DataRevision: p.Revision, Commands: commands}, nil
 }
 
@@ -187,23 +208,49 @@ func (s saveOptions) restoreCommands(found snapshot.Inspection, raised int64) (a
 	command := func(name string, flags ...string) string {
 		return shell.Command(slices.Concat([]string{"etcdutl", "snapshot", "restore", path, "--data-dir", cmp.Or(s.dataDir, name+".etcd")}, flags, shared)...)
 	}
+	dataDirCommand := func(name, cluster string) string {
+		if s.raw {
+			return ""
+		}
+		return shell.Command("quorate", "backup", "save", "--file", path, "--output-data-dir", cmp.Or(s.dataDir, name+".etcd"),
+			"--name", name, "--initial-cluster", cluster)
+	}
 	voters, cluster := initialCluster(found.Members)
 	if len(voters) == 0 {
-		return []memberCommand{{Command: command("default")}}
+		return []memberCommand{{Command: command("default"), DataDirCommand: dataDirCommand("default", "default=http://localhost:2380")}}
 	}
 	for _, m := range voters {
-		all = append(all, memberCommand{m.Name, command(m.Name, "--name", m.Name, "--initial-advertise-peer-urls", strings.Join(m.PeerURLs, ","), "--initial-cluster", cluster)})
+		flags := []string{"--name", m.Name, "--initial-advertise-peer-urls", strings.Join(m.PeerURLs, ","), "--initial-cluster", cluster}
+		all = append(all, memberCommand{Member: m.Name, Command: command(m.Name, flags...), DataDirCommand: dataDirCommand(m.Name, cluster)})
 	}
 	return all
 }
 
-// initialCluster leaves out learners, and members that never started and therefore have no name.
+// memberName makes up a name for a member without one. etcd replaces the name with its own --name when it starts.
+func memberName(m snapshot.Member) string { return cmp.Or(m.Name, "member-"+m.ID) }
+
+// memberWarnings names the members about which initialCluster may be wrong. The database of an older etcd 3.5 can list a
+// running voter as a learner, or without its name.
+func memberWarnings(members []snapshot.Member) (all []string) {
+	for _, m := range members {
+		member := memberName(m) + " at " + strings.Join(m.PeerURLs, ",")
+		if m.Learner {
+			all = append(all, "The commands leave out "+member+", which is listed as a learner. If it was a voter, add it to all commands.")
+		} else if m.Name == "" {
+			all = append(all, "The commands include "+member+", which is listed without a name. If it will not run, remove it from all commands.")
+		}
+	}
+	return all
+}
+
+// initialCluster leaves out learners.
 func initialCluster(members []snapshot.Member) (voters []snapshot.Member, flag string) {
 	var peers []string
 	for _, m := range members {
-		if m.Learner || m.Name == "" {
+		if m.Learner {
 			continue
 		}
+		m.Name = memberName(m)
 		// etcdutl would take two members of one name for a single member.
 		if slices.ContainsFunc(voters, func(other snapshot.Member) bool { return other.Name == m.Name }) {
 			m.Name += "-" + m.ID

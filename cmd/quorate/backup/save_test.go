@@ -163,7 +163,7 @@ func TestSuccessorWithOnlyAFirstPartIsTheNewestCluster(t *testing.T) {
 
 func TestRestoreCommands(t *testing.T) {
 	found := snapshot.Inspection{Revision: 7, Members: []snapshot.Member{
-		{PeerURLs: []string{"http://unstarted:1"}}, {Name: "learner", Learner: true, PeerURLs: []string{"http://l:1"}},
+		{Name: "learner", Learner: true, PeerURLs: []string{"http://l:1"}},
 		{Name: "a", PeerURLs: []string{"http://a:1", "http://a:2"}}, {Name: "a", ID: "2f", PeerURLs: []string{"http://b:1"}},
 	}}
 	const want = "etcdutl snapshot restore './-my file' --data-dir a-2f.etcd --name a-2f --initial-advertise-peer-urls http://b:1 " +
@@ -174,6 +174,23 @@ func TestRestoreCommands(t *testing.T) {
 			t.Errorf("compacted at %d: got %v", compacted, got)
 		}
 	}
+}
+
+// The sample's database has no members, so these can come only from the metadata.
+func TestSaveAccountsForEveryMember(t *testing.T) {
+	w := newStoreWorld(t)
+	at, _ := snapshot.ParseName(threeOClock)
+	sample.Put(t, w.store, w.key, snapshot.Meta{
+		Name: threeOClock, Time: at, Namespace: "factory", Cluster: "external:main", EtcdUID: twoOClock, EtcdClusterID: "c1",
+		Members: []snapshot.Member{
+			{ID: "1", Name: "a", PeerURLs: []string{"http://a:1"}},
+			{ID: "2", PeerURLs: []string{"http://b:1"}},
+			{ID: "3", PeerURLs: []string{"http://c:1"}, Learner: true},
+		},
+	})
+	w.says(0, "save --output-file etcd.db "+threeOClock+fromStore,
+		"quorate backup save --file etcd.db --output-data-dir a.etcd --name a --initial-cluster a=http://a:1,member-2=http://b:1\n",
+		"Warning: The commands include member-2 at http://b:1", "Warning: The commands leave out member-3 at http://c:1")
 }
 
 func TestExternalBackupIsFound(t *testing.T) {

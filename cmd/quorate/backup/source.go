@@ -63,6 +63,7 @@ func (s *source) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.file, "file", "", "Read this snapshot file instead of a backup. It may be compressed, or be a member's database file.")
 	cmd.Flags().StringVar(&s.snapshot, "snapshot", "", "The same as the argument SNAPSHOT.")
 	s.addScratchFlag(cmd)
+	addSkipHashCheckFlag(cmd)
 	s.addTargetFlags(cmd, "", "Read")
 }
 
@@ -172,12 +173,15 @@ func (o *options) read(cmd *cobra.Command, s source, args []string, use func(con
 	})
 }
 
+const workspacePrefix = "quorate-read-"
+
 // workspace is a private directory, and what a command has opened in it.
 type workspace struct {
 	*options
-	dir    string
-	stderr io.Writer
-	worker *snapshot.Worker
+	dir            string
+	stderr         io.Writer
+	worker         *snapshot.Worker
+	skipsHashCheck bool
 	// files are closed before the directory is removed, which Windows requires.
 	files []func() error
 	// paths has the plain file of each snapshot, so that none is downloaded or unpacked twice.
@@ -195,9 +199,13 @@ func (o *options) inWorkspace(cmd *cobra.Command, scratch string, use func(conte
 	if err := cli.CheckOutput(cmp.Or(o.output, "table"), cli.ListFormats); err != nil {
 		return err
 	}
+	readsFile := cmd.Flags().Changed("file")
+	if skipsHashCheck(cmd) && !readsFile {
+		return cli.UsageError(errors.New("--skip-hash-check applies only to --file"))
+	}
 	ctx, stop := withHangups(cmd.Context())
 	defer stop()
-	dir, remove, err := disk.TempDir(cmp.Or(scratch, os.TempDir()), "quorate-read-")
+	dir, remove, err := disk.TempDir(cmp.Or(scratch, os.TempDir()), workspacePrefix)
 	if err != nil && cmd.Flag("scratch") == nil {
 		return fmt.Errorf("write to directory %s: %w", scratch, err)
 	}
@@ -206,6 +214,7 @@ func (o *options) inWorkspace(cmd *cobra.Command, scratch string, use func(conte
 	}
 	defer func() { err = errors.Join(err, remove()) }()
 	w := &workspace{options: o, dir: dir, paths: map[string]string{}, stderr: cmd.ErrOrStderr(), worker: &snapshot.Worker{SortDir: dir, Limits: snapshot.Limits{Time: pagerPatience}}}
+	w.skipsHashCheck = skipsHashCheck(cmd)
 	done := make(chan error, 1)
 	go func() {
 		err := use(ctx, w)
@@ -227,6 +236,8 @@ func (o *options) inWorkspace(cmd *cobra.Command, scratch string, use func(conte
 		return errors.New("interrupted")
 	case errors.Is(err, errOutputClosed):
 		return nil
+	case readsFile:
+		return explainChecksum(err)
 	}
 	return err
 }
@@ -260,13 +271,11 @@ func (w *workspace) openFile(ctx context.Context, path string, f *opened) error 
 		return nil
 	}
 	screen.Waiting(w.stderr, "Waiting for "+path+" to be opened")
-	file, err := stored.OpenFile(ctx, path, stored.FileOptions{Scratch: w.dir, MemberDatabase: true})
+	file, err := stored.OpenFile(ctx, path, stored.FileOptions{Scratch: w.dir, MemberDatabase: true, SkipHashCheck: w.skipsHashCheck})
 	if err != nil {
 		return err
 	}
-	if file.MemberDatabase {
-		fmt.Fprintln(w.stderr, memberDatabaseWarning)
-	}
+	warnOfFile(w.stderr, file)
 	f.path, w.paths[path], w.files = file.Path, file.Path, append(w.files, file.Close)
 	return nil
 }

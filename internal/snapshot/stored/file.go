@@ -32,6 +32,8 @@ type FileOptions struct {
 	Scratch string
 	// MemberDatabase accepts a member's database file (member/snap/db).
 	MemberDatabase bool
+	// SkipHashCheck accepts a snapshot with a wrong checksum.
+	SkipHashCheck bool
 	// MaxSize limits a temporary copy, in bytes. It defaults to 64 GiB.
 	MaxSize int64
 }
@@ -42,6 +44,8 @@ type File struct {
 	Path string
 	// MemberDatabase is set if the file was a member's database, which may lack the last writes.
 	MemberDatabase bool
+	// HadWrongChecksum is set if SkipHashCheck has replaced the checksum.
+	HadWrongChecksum bool
 
 	erase func() error
 }
@@ -68,7 +72,7 @@ const (
 )
 
 // OpenFile turns a user's file into a plain snapshot, or says what the file is instead. It unpacks gzip and
-// ZIP, and adds the checksum to a member's database. Both need a copy, in a private directory.
+// ZIP, and adds the checksum to a member's database. Both need a copy, in a private directory, and so does SkipHashCheck.
 func OpenFile(ctx context.Context, path string, o FileOptions) (_ *File, err error) {
 	before, err := os.Stat(path)
 	if err != nil {
@@ -89,7 +93,7 @@ func OpenFile(ctx context.Context, path string, o FileOptions) (_ *File, err err
 	if !c.packed {
 		if isDatabase, err := c.checkSize(c.size, o); err != nil {
 			return nil, err
-		} else if !isDatabase {
+		} else if !isDatabase && !o.SkipHashCheck {
 			return &File{Path: path}, nil
 		}
 	}
@@ -112,6 +116,7 @@ func OpenFile(ctx context.Context, path string, o FileOptions) (_ *File, err err
 	if err != nil {
 		return nil, errors.Join(err, remove())
 	}
+	f.HadWrongChecksum = c.hadWrongChecksum
 	f.erase = func() error { return errors.Join(erase(), remove()) }
 	return f, nil
 }
@@ -126,6 +131,8 @@ type content struct {
 	size int64
 	// used is how many bytes the database's pages take; 0 if that cannot be read.
 	used int64
+	// hadWrongChecksum is set by copyTo.
+	hadWrongChecksum bool
 }
 
 func contentOf(file *os.File, size int64) (*content, error) {
@@ -191,6 +198,7 @@ func (c *content) copyTo(ctx context.Context, w io.Writer, o FileOptions) (isDat
 	limit := cmp.Or(o.MaxSize, defaultMaxSize)
 	sum, meter := sha256.New(), progress.Start(ctx, "unpacking the file", c.size)
 	var size int64
+	var piece bytes.Buffer
 	for {
 		if max(size, c.size) > limit {
 			return false, fmt.Errorf("%w: %s has more than %s", disk.ErrLarge, c.name, format.Bytes(limit))
@@ -198,7 +206,16 @@ func (c *content) copyTo(ctx context.Context, w io.Writer, o FileOptions) (isDat
 		if err := ctx.Err(); err != nil {
 			return false, err
 		}
-		n, err := io.Copy(io.MultiWriter(w, sum), io.LimitReader(c, 1<<20))
+		n, err := piece.ReadFrom(io.LimitReader(c, 1<<20))
+		database, rest := piece.Bytes()[:n-n%sector], piece.Bytes()[n-n%sector:] // Only the last piece has a rest.
+		sum.Write(database)
+		if o.SkipHashCheck && len(rest) == sha256.Size {
+			c.hadWrongChecksum = !bytes.Equal(rest, sum.Sum(nil))
+			copy(rest, sum.Sum(nil))
+		}
+		if err == nil {
+			_, err = piece.WriteTo(w)
+		}
 		if err != nil {
 			return false, fmt.Errorf("copy %s: %w", c.name, explainUnpacking(err))
 		}

@@ -25,14 +25,11 @@ const (
 // reseal restores into the scratch folder, with a bump of the revision and a mark of a
 // compaction, and makes a snapshot of the database that this gives.
 func reseal(job snapshot.Job, progress io.Writer) (snapshot.Resealed, error) {
-	before, err := inspect(job.Path, 0, "", progress)
+	before, err := inspectToRestore(job, progress)
 	if err != nil {
 		return snapshot.Resealed{}, err
 	}
-	if job.Bump <= 0 || before.Revision > math.MaxInt64-job.Bump {
-		return snapshot.Resealed{}, fmt.Errorf("%w: revision %d cannot be raised by %d", snapshot.ErrWorker, before.Revision, job.Bump)
-	}
-	if err := roomFor(job.Path, job.Scratch); err != nil {
+	if err := roomFor(job.Path, job.Scratch, 0); err != nil {
 		return snapshot.Resealed{}, err
 	}
 	data, copied := filepath.Join(job.Scratch, "data"), filepath.Join(job.Scratch, "db")
@@ -52,14 +49,29 @@ func reseal(job snapshot.Job, progress io.Writer) (snapshot.Resealed, error) {
 	if err != nil {
 		return snapshot.Resealed{}, err
 	}
-	if want := before.Revision + job.Bump; after.Revision != want || after.Keys != before.Keys || after.Compacted != want {
-		return snapshot.Resealed{}, fmt.Errorf("%w: the restored database has %d keys at revision %d, compacted at %d; expected %d keys at revision %d", snapshot.ErrDamaged,
-			after.Keys, after.Revision, after.Compacted, before.Keys, want)
+	if err := checkRestored(before, after, job.Bump); err != nil {
+		return snapshot.Resealed{}, err
 	}
 	if err := disk.Replace(made, job.Out); err != nil {
 		return snapshot.Resealed{}, fmt.Errorf("%w: move the result into place: %w", snapshot.ErrWorker, err)
 	}
 	return snapshot.Resealed{Revision: after.Revision, Before: before.Revision, Keys: after.Keys, Size: size, Sum: sum}, nil
+}
+
+func inspectToRestore(job snapshot.Job, progress io.Writer) (snapshot.Inspection, error) {
+	found, err := inspect(job.Path, 0, "", progress)
+	if err == nil && (job.Bump <= 0 || found.Revision > math.MaxInt64-job.Bump) {
+		err = fmt.Errorf("%w: revision %d cannot be raised by %d", snapshot.ErrWorker, found.Revision, job.Bump)
+	}
+	return found, err
+}
+
+func checkRestored(before, after snapshot.Inspection, bump int64) error {
+	if want := before.Revision + bump; after.Revision != want || after.Keys != before.Keys || after.Compacted != want {
+		return fmt.Errorf("%w: the restored database has %d keys at revision %d, compacted at %d; expected %d keys at revision %d",
+			snapshot.ErrDamaged, after.Keys, after.Revision, after.Compacted, before.Keys, want)
+	}
+	return nil
 }
 
 func copyFile(from, to string, progress io.Writer) error {

@@ -24,7 +24,7 @@ import (
 // restoredBuckets are those that etcdutl writes to.
 var restoredBuckets = []backend.Bucket{schema.Key, schema.Meta, schema.Members, schema.MembersRemoved}
 
-// Founder is an initial member of a new cluster.
+// Founder is an initial member of a new cluster. Several peer URLs of one member are separated by commas.
 type Founder struct {
 	Name    string `json:"name"`
 	PeerURL string `json:"peerURL"`
@@ -75,15 +75,18 @@ func (f Founder) restoreEmpty(scratch, dataDir string, revision int64) (err erro
 }
 
 func (f Founder) runEtcdutl(path, dataDir string, bump int64) error {
-	cluster := []string{f.Name + "=" + f.PeerURL}
+	entries := func(name, peerURLs string) string {
+		return name + "=" + strings.ReplaceAll(peerURLs, ",", ","+name+"=")
+	}
+	cluster := []string{entries(f.Name, f.PeerURL)}
 	for name, peerURL := range f.Members { // etcdutl sorts the members by their IDs.
 		if name != f.Name {
-			cluster = append(cluster, name+"="+peerURL)
+			cluster = append(cluster, entries(name, peerURL))
 		}
 	}
 	return etcdsnapshot.NewV3(logger()).Restore(etcdsnapshot.RestoreConfig{
 		SnapshotPath: path, OutputDataDir: dataDir, SkipHashCheck: true,
-		Name: f.Name, PeerURLs: []string{f.PeerURL}, InitialCluster: strings.Join(cluster, ","), InitialClusterToken: f.Token,
+		Name: f.Name, PeerURLs: strings.Split(f.PeerURL, ","), InitialCluster: strings.Join(cluster, ","), InitialClusterToken: f.Token,
 		RevisionBump: uint64(bump), MarkCompacted: true,
 	})
 }

@@ -14,8 +14,8 @@ import (
 const logSize = 64 << 20
 
 // roomFor fails where a restored copy of a file does not fit into a folder: a disk that
-// is full in the midst of it would look like damage.
-func roomFor(path, dir string) error {
+// is full in the midst of it would look like damage. spare is how many bytes must stay free.
+func roomFor(path, dir string, spare uint64) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
@@ -24,7 +24,7 @@ func roomFor(path, dir string) error {
 	if err != nil {
 		return fmt.Errorf("%w: check the free space in %s: %w", snapshot.ErrWorker, dir, err)
 	}
-	return fits(uint64(info.Size())+logSize, free)
+	return fits(uint64(info.Size())+logSize+spare, free)
 }
 
 func fits(needed, free uint64) error {

@@ -108,6 +108,8 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 		return inspect(job.Path, size, sum, progress)
 	case snapshot.JobReseal:
 		return reseal(job, progress)
+	case snapshot.JobDataDir:
+		return buildDataDir(job, sum, progress)
 	case snapshot.JobRebuild:
 		return rebuild(job, out, progress)
 	case snapshot.JobShrink:

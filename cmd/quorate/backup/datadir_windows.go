@@ -1,0 +1,4 @@
+package backup
+
+// copyOwner does nothing, because files inherit the access rights of their directory.
+func copyOwner(_, _ string) error { return nil }
