@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/disk"
@@ -20,11 +21,18 @@ import (
 const (
 	lockName   = ".lock"
 	tempPrefix = ".put-"
+	// maxHashedInList keeps a listing from reading all recorded changes, in bytes.
+	maxHashedInList = 32 << 10
 )
 
 // folder is a Store in a folder of a file system. Writers, of other processes too, take
 // turns by a lock on a file.
-type folder struct{ dir string }
+type folder struct {
+	dir string
+	// writer and minFree are set by ClaimFolder.
+	writer  string
+	minFree int64
+}
 
 // NewFolder makes a store of a folder, which is created if it is missing.
 func NewFolder(dir string) (Store, error) {
@@ -59,7 +67,7 @@ func (*folder) Place() string { return "folder" }
 func (f *folder) Probe(ctx context.Context) error { return probe(ctx, f) }
 
 func (f *folder) Get(ctx context.Context, name string) (io.ReadCloser, Info, error) {
-	file, info, err := f.open(ctx, name)
+	file, info, err := f.open(ctx, name, MaxSmall)
 	if err != nil {
 		return nil, Info{}, fmt.Errorf("get object %s: %w", name, classifyFile(err))
 	}
@@ -70,7 +78,11 @@ func (f *folder) Get(ctx context.Context, name string) (io.ReadCloser, Info, err
 }
 
 func (f *folder) Stat(ctx context.Context, name string) (Info, error) {
-	file, info, err := f.open(ctx, name)
+	return f.stat(ctx, name, MaxSmall)
+}
+
+func (f *folder) stat(ctx context.Context, name string, maxHashed int64) (Info, error) {
+	file, info, err := f.open(ctx, name, maxHashed)
 	if err != nil {
 		return Info{}, fmt.Errorf("stat object %s: %w", name, classifyFile(err))
 	}
@@ -78,7 +90,7 @@ func (f *folder) Stat(ctx context.Context, name string) (Info, error) {
 }
 
 // open describes the very file that it opens: another may have the name a moment later.
-func (f *folder) open(ctx context.Context, name string) (*os.File, Info, error) {
+func (f *folder) open(ctx context.Context, name string, maxHashed int64) (*os.File, Info, error) {
 	if err := errors.Join(checkName(name), ctx.Err()); err != nil {
 		return nil, Info{}, err
 	}
@@ -86,7 +98,10 @@ func (f *folder) open(ctx context.Context, name string) (*os.File, Info, error) 
 	if err != nil {
 		return nil, Info{}, f.missing(err)
 	}
-	info, err := describe(file, name)
+	info, err := describe(file, name, maxHashed)
+	if err == nil && f.writer != "" {
+		info.Modified, err = arrivalOf(file)
+	}
 	if err != nil {
 		file.Close()
 		return nil, Info{}, err
@@ -100,14 +115,14 @@ func (f *folder) missing(err error) error {
 		return err
 	}
 	if _, gone := os.Stat(f.dir); errors.Is(gone, fs.ErrNotExist) {
-		return fmt.Errorf("%w: directory %s no longer exists", ErrSettings, f.dir)
+		return fmt.Errorf("%w: directory %s no longer exists; check that its disk is mounted", ErrSettings, f.dir)
 	}
 	return err
 }
 
-// describe gives a file's version: by content where it can be written on condition, else
+// describe gives a file's version: by content up to maxHashed bytes, else
 // by what a new file does not share with an old one.
-func describe(file *os.File, name string) (Info, error) {
+func describe(file *os.File, name string, maxHashed int64) (Info, error) {
 	stat, err := file.Stat()
 	if err != nil {
 		return Info{}, err
@@ -116,7 +131,7 @@ func describe(file *os.File, name string) (Info, error) {
 		return Info{}, fs.ErrNotExist
 	}
 	info := Info{Name: name, Size: stat.Size(), Modified: stat.ModTime()}
-	if info.Size > MaxSmall {
+	if info.Size > maxHashed {
 		info.Version = Version(fmt.Sprintf("%d@%d", info.Size, info.Modified.UnixNano()))
 		return info, nil
 	}
@@ -139,7 +154,7 @@ func (f *folder) List(ctx context.Context, prefix string) iter.Seq2[Info, error]
 			if !e.Type().IsRegular() || strings.HasPrefix(e.Name(), ".") || !strings.HasPrefix(e.Name(), prefix) {
 				continue
 			}
-			info, err := f.Stat(ctx, e.Name())
+			info, err := f.stat(ctx, e.Name(), maxHashedInList)
 			if errors.Is(err, ErrNotFound) {
 				continue // deleted in between
 			}
@@ -154,6 +169,8 @@ func classifyFile(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w: %w", ErrNotFound, err)
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return explain(ErrFull, "%w", err)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: %w", ErrDenied, err)
 	}

@@ -83,9 +83,57 @@ func TestFolderThatIsGone(t *testing.T) {
 	if !errors.Is(err, store.ErrSettings) || errors.Is(err, store.ErrNotFound) {
 		t.Errorf("stat: %v", err)
 	}
+	_, err = s.Put(t.Context(), "a", strings.NewReader("a"))
+	expect(t, "put", err, store.ErrSettings)
 	for _, err := range s.List(t.Context(), "") {
 		if !errors.Is(err, store.ErrSettings) {
 			t.Errorf("list: %v", err)
 		}
 	}
+}
+
+func claim(t *testing.T, dir, writer string, minFree int64) store.Store {
+	t.Helper()
+	s, release, err := store.ClaimFolder(dir, writer, minFree)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { expect(t, "release", release(), nil) })
+	return s
+}
+
+func TestClaimedFolder(t *testing.T) {
+	dir, lastYear := t.TempDir(), time.Now().AddDate(-1, 0, 0)
+	for _, name := range []string{".put-node+1", ".put-node-2+1", "copied"} {
+		path := filepath.Join(dir, name)
+		expect(t, "write", errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, lastYear, lastYear)), nil)
+	}
+	s := claim(t, dir, "node", 1)
+	_, _, err := store.ClaimFolder(dir, "node", 1)
+	expect(t, "the same name", err, store.ErrClaimed)
+	_, _, err = store.ClaimFolder(filepath.Join(dir, "unmounted"), "node", 1)
+	expect(t, "a missing directory", err, os.ErrNotExist)
+	_, err = claim(t, dir, "cautious", 1<<60).Put(t.Context(), "a", strings.NewReader("a"))
+	expect(t, "too little space", err, store.ErrFull)
+
+	if left, _ := filepath.Glob(filepath.Join(dir, ".put-*")); len(left) != 1 || filepath.Base(left[0]) != ".put-node-2+1" {
+		t.Errorf("want only the other writer's upload, got %q", left)
+	}
+	if info, err := s.Stat(t.Context(), "copied"); err != nil || info.Modified.Before(lastYear.AddDate(0, 1, 0)) {
+		t.Errorf("a copy with an old modification time has arrived at %s, %v", info.Modified, err)
+	}
+}
+
+func TestFolderRemovesAListedVersion(t *testing.T) {
+	s, ctx := open(t, t.TempDir()), t.Context()
+	var versions []store.Version
+	for _, size := range []int64{100_000, 100_001} {
+		_, err := s.Put(ctx, "a", io.LimitReader(zeros{}, size))
+		expect(t, "put", err, nil)
+		for info := range s.List(ctx, "") {
+			versions = append(versions, info.Version)
+		}
+	}
+	expect(t, "the replaced version", s.Remove(ctx, "a", versions[0]), store.ErrChanged)
+	expect(t, "the current version", s.Remove(ctx, "a", versions[1]), nil)
 }

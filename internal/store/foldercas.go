@@ -53,6 +53,9 @@ func (f *folder) Remove(ctx context.Context, name string, v Version) error {
 
 func (f *folder) unchanged(ctx context.Context, name string, v Version) error {
 	info, err := f.Stat(ctx, name)
+	if err == nil && info.Version != v { // v may be from a listing.
+		info, err = f.stat(ctx, name, maxHashedInList)
+	}
 	if err == nil && info.Version != v {
 		return ErrChanged
 	}

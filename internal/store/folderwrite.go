@@ -57,11 +57,11 @@ func (f *folder) put(ctx context.Context, name string, r io.Reader, condition fu
 // temp writes an object into a file of its own, to the disk, and describes it. It is
 // described once it is closed, as Windows may set its time then.
 func (f *folder) temp(ctx context.Context, name string, r io.Reader) (path string, info Info, err error) {
-	file, err := os.CreateTemp(f.dir, tempPrefix)
+	file, err := os.CreateTemp(f.dir, f.ownTempPrefix())
 	if err != nil {
-		return "", Info{}, err
+		return "", Info{}, f.missing(err)
 	}
-	_, err = io.Copy(file, &bounded{ctx: ctx, r: r})
+	_, err = io.Copy(&sparingWriter{folder: f, file: file}, &bounded{ctx: ctx, r: r})
 	if err == nil {
 		err = file.Sync()
 	}
@@ -79,7 +79,7 @@ func describePath(path, name string) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	info, err := describe(file, name)
+	info, err := describe(file, name, MaxSmall)
 	return info, errors.Join(err, file.Close())
 }
 
@@ -121,7 +121,7 @@ func (f *folder) locked(ctx context.Context, do func() error) error {
 	defer cancel()
 	file, err := os.OpenFile(f.path(lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return err
+		return f.missing(err)
 	}
 	defer file.Close()
 	for delay := lockFirst; ; delay = min(2*delay, lockMost) {
