@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/admission/components"
+	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/cluster"
 	"github.com/quorate/quorate/reconcilers/etcd"
@@ -129,6 +130,8 @@ func metricsReference(t *testing.T) string {
 	noError(t, err)
 	_, err = backup.NewMetrics(registry)
 	noError(t, err)
+	_, err = lease.NewTermMetrics(registry)
+	noError(t, err)
 	var rows []string
 	for _, collector := range registry.collectors {
 		rows = append(rows, metricRow(t, collector))
@@ -152,10 +155,14 @@ func (r *recordingRegistry) Register(c prometheus.Collector) error {
 // descPattern matches Desc.String, the only access to a metric that has no series yet.
 var descPattern = regexp.MustCompile(`fqName: "(\w+)", help: "(.*?)", .*variableLabels: \{(.*)\}\}`)
 
+type gaugeVector interface {
+	WithLabelValues(...string) prometheus.Gauge
+}
+
 func metricRow(t *testing.T, collector prometheus.Collector) string {
 	var kind string
 	switch collector.(type) {
-	case *prometheus.GaugeVec, prometheus.Gauge:
+	case gaugeVector, prometheus.Gauge:
 		kind = "gauge"
 	case *prometheus.CounterVec, prometheus.Counter:
 		kind = "counter"

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 )
@@ -15,7 +14,8 @@ import (
 // of the newest, and take nobody's place.
 func TestClockThatWasAhead(t *testing.T) {
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
-	metrics, err := NewMetrics(prometheus.NewPedanticRegistry())
+	registry := prometheus.NewPedanticRegistry()
+	metrics, err := NewMetrics(registry)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestClockThatWasAhead(t *testing.T) {
 	w.to(13, 0)
 	w.reconcile()
 	w.lists(ahead, one)
-	if got, want := testutil.ToFloat64(metrics.talos.newest), float64(w.clock.Now().Unix()); got != want {
+	if got, want := readGauge(t, registry, "talosetcdbackup_newest_timestamp_seconds"), float64(w.clock.Now().Unix()); got != want {
 		t.Errorf("the newest is of %v, want %v", got, want)
 	}
 	if got := w.backup().Status.Conditions[0].Message; !strings.Contains(got, fmt.Sprintf("The latest, %s,", one)) {

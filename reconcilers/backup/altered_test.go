@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -186,7 +185,7 @@ func TestSnapshotsVanish(t *testing.T) {
 	w.to(14, 30)
 	w.reconcile()
 	w.is(v1alpha1.ConditionSnapshotsVanished, metav1.ConditionTrue, v1alpha1.ReasonRemovedFromStore, text)
-	w.clock.SetTime(w.clock.Now().Add(vanishedFor))
+	w.clock.SetTime(w.clock.Now().Add(24 * time.Hour))
 	w.reconcile()
 	if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsVanished); c != nil {
 		t.Errorf("after a day: %+v", c)
@@ -199,7 +198,8 @@ func TestUnprovedTextIsShort(t *testing.T) {
 	for n := range 1000 {
 		all = append(all, backup.Untrusted{Name: snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), Why: snapshot.ErrSignature})
 	}
-	if text := unprovedText(all, talosKind); !strings.Contains(text, fmt.Sprintf(" and %d more, which Quorate does not list", 1000-maxNamed)) || len(text) > 700 {
+	text := newWorld(t).report(backup.Catalog{Untrusted: all}).Condition(v1alpha1.ConditionSnapshotsUnproved).Message
+	if !strings.Contains(text, " and 995 more, which Quorate does not list") || len(text) > 700 {
 		t.Errorf("got %s", text)
 	}
 }

@@ -5,10 +5,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
-	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // restoreCommand returns a command for a predecessor's last state, which changes no cluster.
@@ -26,17 +23,4 @@ func restoreCommand(b v1alpha1.Backup, s changes.LastState) string {
 		command = append(command, "--to-latest")
 	}
 	return shell.Command(append(command, "--plan")...)
-}
-
-// earlierText returns a sentence for the condition Ready, unless the Etcd has been restored since its predecessor.
-func earlierText(kind string, all []v1alpha1.EarlierEtcd, newest snapshot.Meta) string {
-	if len(all) == 0 || !changes.LacksStateOf(all[0], stored.OriginOf(newest), newest.Revision) {
-		return ""
-	}
-	predecessor := "an earlier Etcd with this name"
-	if kind == externalKind {
-		predecessor = "the cluster before it was replaced"
-	}
-	return fmt.Sprintf(" The store also has the data of %s, up to revision %d (%s). To see how to restore it, run %s.",
-		predecessor, all[0].Revision, conditions.Time(all[0].Time.Time), all[0].RestoreCommand)
 }

@@ -1,14 +1,11 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -17,6 +14,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/backup/health"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -26,13 +24,9 @@ import (
 
 // frame is a cycle.Frame of any kind of backup.
 type frame interface {
+	health.Conditions
 	AgainWithin(time.Duration)
-	Condition(kind string) *metav1.Condition
-	SetCondition(kind string, is bool, reason, message string)
 	SetConditionStatus(kind string, is metav1.ConditionStatus, reason, message string)
-	RemoveConditions(kinds ...string)
-	Record(eventType, reason, text string)
-	Warn(reason, text string)
 	WriteStatus(context.Context) error
 	Result(error) (reconcile.Result, error)
 }
@@ -121,7 +115,7 @@ func (h *host) Announce(ctx context.Context, progress string) error {
 
 // CountAttempt implements engine.Host.
 func (h *host) CountAttempt(took time.Duration, err error) {
-	h.reconciler.Metrics.took(h.backup, took, err)
+	h.reconciler.Metrics.of(h.backup).CountAttempt(took, err)
 }
 
 // Report implements engine.Host.
@@ -136,47 +130,20 @@ func (h *host) Report(ctx context.Context, out *engine.Outcome) error {
 			return err
 		}
 	}
-	s := summary{frame: h.frame, backup: h.backup, out: out, clock: r.Clock, scratch: r.Scratch}
-	before := slices.Clone(h.backup.BackupStatus().Conditions)
-	s.reportMerges()
-	s.setReady()
-	h.describeRecording()
-	s.judgeRecording(h.state.engine.Recorder() != nil)
-	s.setProgress()
-	s.reportAlterations()
-	s.warnOfLowSpace()
-	s.reportRetention()
-	if out.Catalog != nil {
-		h.subject.report(h.frame, out.Catalog)
-		r.Metrics.observe(h.backup, out.Catalog, r.Clock.Now())
-	}
-	r.Metrics.scheduled(h.backup, out.NextScheduled, out.Problem != nil && out.Problem.Reason == v1alpha1.ReasonHibernated)
-	r.Metrics.observeConditions(h.backup)
-	s.recordReady(meta.FindStatusCondition(before, v1alpha1.ConditionReady))
-	s.warnOfAltered(before)
+	h.reporter().Report(out, func(catalog *backup.Catalog) { h.subject.report(h.frame, catalog) })
 	if err := h.SaveStatus(ctx); err != nil {
 		return err
 	}
-	r.Metrics.lost(h.backup, len(out.Vanished))
+	r.Metrics.of(h.backup).CountVanished(len(out.Vanished))
 	return nil
 }
 
-// describeRecording sets status.continuous, the condition Recording and the metric of the lag.
-func (h *host) describeRecording() {
-	r, status, policy := h.reconciler, h.backup.BackupStatus(), backup.PolicyOf(h.backup)
-	if policy.Continuous == nil {
-		h.frame.RemoveConditions(v1alpha1.ConditionRecording)
-		r.Metrics.recording(h.backup, 0, 0)
+func (h *host) reporter() health.Reporter {
+	r, b := h.reconciler, h.backup
+	return health.Reporter{
+		Conditions: h.frame, Status: b.BackupStatus(), Engine: &h.state.engine, Metrics: r.Metrics.of(b), Clock: r.Clock,
+		Kind: kindOf(b), Policy: backup.PolicyOf(b), Created: b.GetCreationTimestamp().Time, Scratch: r.Scratch,
 	}
-	health, ok := h.state.engine.DescribeRecording(status, policy, r.Clock.Now())
-	if !ok {
-		return
-	}
-	h.frame.SetCondition(v1alpha1.ConditionRecording, health.Reason == v1alpha1.ReasonRecording, health.Reason, health.Text)
-	if engine.IsIdle(health.Reason) {
-		r.Metrics.recording(h.backup, 0, 0)
-		return
-	}
-	behindSince := cmp.Or(status.Continuous.RecordedUntil, &h.frame.Condition(v1alpha1.ConditionRecording).LastTransitionTime)
-	r.Metrics.recording(h.backup, policy.Interval(), max(0, r.Clock.Since(behindSince.Time)))
 }
+
+func setWarning(f frame, kind, reason, text string) { health.SetWarning(f, kind, reason, text) }

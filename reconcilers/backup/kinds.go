@@ -7,14 +7,15 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/backup/health"
 	"github.com/quorate/quorate/internal/store"
 )
 
 // The kinds of backups, as logs and metrics name them.
 const (
-	etcdKind     = "etcdbackup"
-	talosKind    = "talosetcdbackup"
-	externalKind = "externaletcdbackup"
+	etcdKind     = health.EtcdKind
+	talosKind    = health.TalosKind
+	externalKind = health.ExternalKind
 )
 
 // targetAge is how long a restore to a target holds up the retention. One that is stuck must not fill the store.

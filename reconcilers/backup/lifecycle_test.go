@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -169,9 +168,7 @@ func TestMissingLifecycleRuleIsReported(t *testing.T) {
 
 func TestUnreadableRecordIsReportedUnderALifecycleRule(t *testing.T) {
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.LifecycleExpirationDays = 30 })
-	h, out := w.r.newHost(w.backup(), &backupState{}), &engine.Outcome{Catalog: &backup.Catalog{RecordsErr: snapshot.ErrNewerMeta}}
-	c := &summary{frame: h.frame, backup: h.backup, out: out, clock: w.clock}
-	c.reportRetention()
+	c := w.report(backup.Catalog{RecordsErr: snapshot.ErrNewerMeta})
 	if failed := c.Condition(v1alpha1.ConditionRetentionFailed); failed == nil || !strings.Contains(failed.Message, "cannot be merged") {
 		t.Errorf("RetentionFailed is %+v", failed)
 	}

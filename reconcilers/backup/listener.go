@@ -44,7 +44,7 @@ func (l *listener) SecondPartIsReady() {
 // Events with the same reason and action are merged into a series, which keeps only the first text.
 func (l *listener) ReportGaps(reason, action string, gaps int, text string) {
 	r, b := l.reconciler, *l.backup.Load()
-	r.Metrics.gap(b, gaps)
+	r.Metrics.of(b).CountGaps(gaps)
 	l.log.Info(text, "reason", reason)
 	r.Events.Eventf(b, nil, corev1.EventTypeWarning, reason, action, "%s", conditions.Cut(conditions.WithoutRPC(text), conditions.MaxNote))
 }
@@ -77,6 +77,6 @@ func (l *listener) writeRecording(ctx context.Context) error {
 // describe sets the metric of the lag, and returns the status to write.
 func (l *listener) describe(b v1alpha1.Backup) frame {
 	h := l.reconciler.newHost(b.DeepCopyObject().(v1alpha1.Backup), l.state)
-	h.describeRecording()
+	h.reporter().DescribeRecording()
 	return h.frame
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -25,12 +24,13 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 		failure := func() *metav1.Condition {
 			return meta.FindStatusCondition(w.get().Status.Conditions, v1alpha1.ConditionMergeFailed)
 		}
-		metrics, err := NewMetrics(prometheus.NewPedanticRegistry())
+		registry := prometheus.NewPedanticRegistry()
+		metrics, err := NewMetrics(registry)
 		must(t, err)
 		w.r.Metrics = metrics
 		wantGauge := func(want float64) {
 			t.Helper()
-			if got := testutil.ToFloat64(metrics.etcd.unmerged); got != want {
+			if got := readGauge(t, registry, "etcdbackup_merge_failed"); got != want {
 				t.Errorf("the gauge is %v, want %v", got, want)
 			}
 		}

@@ -85,13 +85,13 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	switch {
 	case apierrors.IsNotFound(err):
 		r.backups.end(kindOf(b), request.NamespacedName)
-		r.Metrics.forget(b, request.NamespacedName)
+		r.Metrics.named(kindOf(b), request.NamespacedName).Forget()
 		return reconcile.Result{}, nil
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("get %s %s: %w", kindOf(b), request, err)
 	case !b.GetDeletionTimestamp().IsZero():
 		r.backups.end(kindOf(b), request.NamespacedName)
-		r.Metrics.recording(b, 0, 0)
+		r.Metrics.of(b).ForgetRecording()
 		return reconcile.Result{}, nil // what is stored stays
 	}
 	free := r.turns.tryLock(turn{kindOf(b), types.NamespacedName{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -76,7 +75,8 @@ func TestConditionalWritesAreProbedOnce(t *testing.T) {
 
 func TestSignedLinksAreCheckedRegularly(t *testing.T) {
 	beforeRestore(t, nil, func(w *safetyWorld) {
-		metrics, err := NewMetrics(prometheus.NewPedanticRegistry())
+		registry := prometheus.NewPedanticRegistry()
+		metrics, err := NewMetrics(registry)
 		must(t, err)
 		w.r.Etcds, w.r.Metrics = etcdsWithLinks{w}, metrics
 		files := len(w.files())
@@ -85,7 +85,8 @@ func TestSignedLinksAreCheckedRegularly(t *testing.T) {
 			w.write(wait)
 			w.run()
 			wantRestoreReady(t, w.get(), want)
-			if got := testutil.ToFloat64(metrics.etcd.restoreNotReady); got != gauge || w.count("check") > 0 || len(w.files()) != files {
+			got := readGauge(t, registry, "etcdbackup_restore_not_ready")
+			if got != gauge || w.count("check") > 0 || len(w.files()) != files {
 				t.Errorf("the gauge is %v after %v", got, w.calls)
 			}
 		}

@@ -15,7 +15,9 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/backup/health"
 	"github.com/quorate/quorate/internal/backup/keyring"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
@@ -42,7 +44,7 @@ type talosSubject struct {
 }
 
 func (c *talosSubject) report(f frame, _ *backup.Catalog) {
-	setChangedInStore(f, v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
+	health.SetChangedInStore(f, v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
 }
 
 func (c *talosSubject) announcement() (reason, text string) {
@@ -232,4 +234,11 @@ func (c *talosSubject) IsTargeted(ctx context.Context) (bool, error) {
 		return r != nil && r.Target != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted &&
 			c.reconciler.Clock.Since(op.CreationTimestamp.Time) < targetAge
 	}), nil
+}
+
+func markerText(doubt error) string {
+	if doubt == nil {
+		return ""
+	}
+	return "Snapshots are still taken, but none are deleted and no restore can start: " + conditions.OneLine(doubt) + "."
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -133,14 +132,16 @@ func TestOverdueRestoreMakesTheBackupFail(t *testing.T) {
 			w.reconcile()
 			w.mark(c.edit)
 			w.restart()
-			metrics, err := NewMetrics(prometheus.NewPedanticRegistry())
+			registry := prometheus.NewPedanticRegistry()
+			metrics, err := NewMetrics(registry)
 			must(t, err)
 			w.r.Metrics = metrics
 			check := func(failing float64) {
 				t.Helper()
 				w.reconcile()
 				all := w.backup().Status.Conditions
-				if got := testutil.ToFloat64(metrics.talos.failing); got != failing || meta.IsStatusConditionTrue(all, v1alpha1.ConditionReady) != (failing == 0) {
+				got := readGauge(t, registry, "talosetcdbackup_failing")
+				if got != failing || meta.IsStatusConditionTrue(all, v1alpha1.ConditionReady) != (failing == 0) {
 					t.Errorf("failing is %v, want %v: %+v", got, failing, all)
 				}
 			}

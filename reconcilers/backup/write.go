@@ -33,7 +33,7 @@ func (w *statusWriter) write(ctx context.Context, write func(context.Context) er
 // SaveStatus writes the status with the recording's latest state. A report since the backup was read is no conflict.
 func (h *host) SaveStatus(ctx context.Context) error {
 	return h.state.writer.write(ctx, func(ctx context.Context) error {
-		h.describeRecording()
+		h.reporter().DescribeRecording()
 		err := h.frame.WriteStatus(ctx)
 		if apierrors.IsConflict(err) && h.skipReports(ctx) {
 			return h.frame.WriteStatus(ctx)

@@ -44,7 +44,9 @@ const pause = 2 * time.Second
 // controllers run in one replica at a time, unlike the gate.
 type controllers struct {
 	options Options
-	metrics *etcd.Metrics
+	// termMetrics has registered all metrics below.
+	termMetrics *lease.TermMetrics
+	metrics     *etcd.Metrics
 	// clusterMetrics are of TalosClusters.
 	clusterMetrics *cluster.Metrics
 	// backupMetrics are of all kinds of backups; backups follows them in this term.
@@ -61,19 +63,26 @@ type controllers struct {
 }
 
 func newControllers(o Options, engine *cel.Engine, registry prometheus.Registerer, jobs *restores) (*controllers, error) {
-	metrics, err := etcd.NewMetrics(registry)
+	termMetrics, err := lease.NewTermMetrics(registry)
 	if err != nil {
 		return nil, err
 	}
-	clusterMetrics, err := cluster.NewMetrics(registry)
+	metrics, err := etcd.NewMetrics(termMetrics)
 	if err != nil {
 		return nil, err
 	}
-	backupMetrics, err := backup.NewMetrics(registry)
+	clusterMetrics, err := cluster.NewMetrics(termMetrics)
 	if err != nil {
 		return nil, err
 	}
-	return &controllers{options: o, metrics: metrics, clusterMetrics: clusterMetrics, backupMetrics: backupMetrics, engine: engine, restores: jobs, delayer: newShutdownDelayer(o, jobs), on: !o.GateOnly}, nil
+	backupMetrics, err := backup.NewMetrics(termMetrics)
+	if err != nil {
+		return nil, err
+	}
+	return &controllers{
+		options: o, termMetrics: termMetrics, metrics: metrics, clusterMetrics: clusterMetrics, backupMetrics: backupMetrics,
+		engine: engine, restores: jobs, delayer: newShutdownDelayer(o, jobs), on: !o.GateOnly,
+	}, nil
 }
 
 // run competes for the lease and reconciles while it holds it. Who loses it, since the
@@ -150,10 +159,19 @@ func (c *controllers) once(ctx context.Context) error {
 			return fmt.Errorf("%w: %w", errControllers, err)
 		}
 	}
-	if err := m.Add(c.delayer.term(ctx)); err != nil {
+	if err := errors.Join(m.Add(c.delayer.term(ctx)), m.Add(manager.RunnableFunc(c.reportTerm))); err != nil {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
+	defer c.termMetrics.End() // The last reconciles may have set gauges again.
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
+}
+
+// reportTerm runs while this process holds the lease.
+func (c *controllers) reportTerm(ctx context.Context) error {
+	c.termMetrics.Begin()
+	<-ctx.Done()
+	c.termMetrics.End()
+	return nil
 }
 
 // readTimeout bounds each uncached read of the controllers. Reads do not wait for admission webhooks.

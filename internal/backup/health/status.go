@@ -1,4 +1,4 @@
-package backup
+package health
 
 import (
 	"cmp"
@@ -10,20 +10,19 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/clock"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // summary turns the outcome of a cycle into conditions.
 type summary struct {
-	frame
-	backup  v1alpha1.Backup
-	out     *engine.Outcome
-	clock   clock.PassiveClock
-	scratch string
+	Reporter
+	out *engine.Outcome
 }
 
 // reportMerges sets MergeFailed, which lasts until a merge succeeds or no record is left.
@@ -43,29 +42,28 @@ func (c *summary) reportMerges() {
 // setReady sets Ready. Hibernation, or a restore that is not overdue, changes nothing about the last snapshot;
 // after a failure Ready stays False until one is taken.
 func (c *summary) setReady() {
-	is := metav1.ConditionFalse
 	switch ready := c.Condition(v1alpha1.ConditionReady); {
 	case c.out.Problem != nil && c.out.Problem.Reason == v1alpha1.ReasonEtcdNotRunning && len(c.out.Catalog.Taken) == 0: // Both may be new.
-		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, c.out.Problem.Text)
+		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNoSnapshot, c.out.Problem.Text)
 	case c.out.Problem != nil && (c.out.Problem.IsOverdue ||
 		c.out.Problem.Reason != v1alpha1.ReasonRestoreInProgress && c.out.Problem.Reason != v1alpha1.ReasonHibernated):
-		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.out.Problem.Reason, c.out.Problem.Text)
-	case !c.out.RetryAt.IsZero() && ready != nil && ready.Status == is:
+		c.SetCondition(v1alpha1.ConditionReady, false, c.out.Problem.Reason, c.out.Problem.Text)
+	case !c.out.RetryAt.IsZero() && ready != nil && ready.Status == metav1.ConditionFalse:
 		// The condition keeps the cause until the next attempt.
 	case c.out.Catalog == nil || len(c.out.Catalog.Listed()) == 0:
 		text := "The store has no snapshots yet."
 		if c.out.Catalog != nil && len(c.out.Catalog.NotTaken) > 0 {
 			text = "The store has only imported or derived snapshots."
 		}
-		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, text+c.nextText())
+		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	default:
 		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved,
-			c.newest()+c.nextText()+earlierText(kindOf(c.backup), c.out.EarlierEtcds, c.out.Catalog.Taken[0].Meta))
+			c.newest()+c.nextText()+earlierText(c.Kind, c.out.EarlierEtcds, c.out.Catalog.Taken[0].Meta))
 	}
 }
 
 func (c *summary) newest() string {
-	e := c.out.Catalog.Newest(c.clock.Now())
+	e := c.out.Catalog.Newest(c.Clock.Now())
 	if e == nil {
 		e = &c.out.Catalog.Taken[0]
 	}
@@ -107,7 +105,7 @@ func (c *summary) nextText() string {
 
 // setProgress sets Reconciling and Stalled, which are there only while they are True.
 func (c *summary) setProgress() {
-	all := &c.backup.BackupStatus().Conditions
+	all := &c.Status.Conditions
 	meta.RemoveStatusCondition(all, v1alpha1.ConditionReconciling)
 	switch t := c.out.Problem; {
 	case t != nil && t.Stalls:
@@ -129,8 +127,8 @@ func (c *summary) warnOfLowSpace() {
 	if c.out.Catalog == nil || len(c.out.Catalog.Taken) == 0 {
 		return
 	}
-	text := snapshot.RoomWarning(cmp.Or(c.scratch, os.TempDir()), c.out.Catalog.Taken[0].PlainSize)
-	setWarning(c, v1alpha1.ConditionScratchSpaceLow, v1alpha1.ReasonDatabaseGrowing, text)
+	text := snapshot.RoomWarning(cmp.Or(c.Scratch, os.TempDir()), c.out.Catalog.Taken[0].PlainSize)
+	SetWarning(c, v1alpha1.ConditionScratchSpaceLow, v1alpha1.ReasonDatabaseGrowing, text)
 }
 
 // recordReady records an event for a change of Ready.
@@ -159,15 +157,15 @@ func (c *summary) judgeRecording(hasRecorder bool) {
 		return
 	}
 	if !hasRecorder {
-		c.AgainWithin(time.Minute) // No report keeps the lag up to date.
+		c.out.AgainWithin(time.Minute) // No recorder reports the end of the problem.
 	}
 	if c.Condition(v1alpha1.ConditionReady).Status == metav1.ConditionTrue {
 		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNotRecording, "Snapshots work, but the continuous backup does not. "+is.Message)
 	}
 }
 
-// setWarning sets a condition that is present only while it has a text, and records an event when it appears.
-func setWarning(f frame, kind, reason, text string) {
+// SetWarning sets a condition that is present only while it has a text, and records an event when it appears.
+func SetWarning(f Conditions, kind, reason, text string) {
 	if text == "" {
 		f.RemoveConditions(kind)
 		return
@@ -176,4 +174,17 @@ func setWarning(f frame, kind, reason, text string) {
 		f.Warn(kind, text)
 	}
 	f.SetCondition(kind, true, reason, text)
+}
+
+// earlierText returns a sentence for the condition Ready, unless the Etcd has been restored since its predecessor.
+func earlierText(kind string, all []v1alpha1.EarlierEtcd, newest snapshot.Meta) string {
+	if len(all) == 0 || !changes.LacksStateOf(all[0], stored.OriginOf(newest), newest.Revision) {
+		return ""
+	}
+	predecessor := "an earlier Etcd with this name"
+	if kind == ExternalKind {
+		predecessor = "the cluster before it was replaced"
+	}
+	return fmt.Sprintf(" The store also has the data of %s, up to revision %d (%s). To see how to restore it, run %s.",
+		predecessor, all[0].Revision, conditions.Time(all[0].Time.Time), all[0].RestoreCommand)
 }

@@ -1,4 +1,4 @@
-package backup
+package health
 
 import (
 	"cmp"
@@ -12,13 +12,13 @@ import (
 
 // reportRetention sets the conditions RetentionFailed and SnapshotsExpiring.
 func (c *summary) reportRetention() {
-	spec := backup.PolicyOf(c.backup)
+	spec := c.Policy
 	rule := spec.Lifecycle()
 	failure := c.out.DeletionFailure
 	if rule.IsSet() {
 		seen := cmp.Or(c.out.Catalog, &backup.Catalog{})
-		conflict := rule.Conflict(spec, c.backup.GetCreationTimestamp().Time, len(seen.Taken)+len(seen.NotTaken)+len(seen.Concurrent))
-		failure = engine.Problem{Reason: v1alpha1.ReasonLifecycleRule, Text: cmp.Or(conflict, rule.Overdue(seen.Taken, c.clock.Now()))}
+		conflict := rule.Conflict(spec, c.Created, len(seen.Taken)+len(seen.NotTaken)+len(seen.Concurrent))
+		failure = engine.Problem{Reason: v1alpha1.ReasonLifecycleRule, Text: cmp.Or(conflict, rule.Overdue(seen.Taken, c.Clock.Now()))}
 		if seen.RecordsErr != nil { // Without a rule, the pruning fails with it.
 			failure = engine.Problem{
 				Reason: v1alpha1.ReasonStoreUnusable,
@@ -31,14 +31,14 @@ func (c *summary) reportRetention() {
 		failure.Text = "The prefix has too many snapshots, so those before " + catalog.OmittedBefore + " are not listed, and no recorded " +
 			"changes are deleted. Backups continue. If the pruning does not end this, delete old snapshots, or give the backup a new prefix."
 	}
-	setWarning(c, v1alpha1.ConditionRetentionFailed, failure.Reason, failure.Text)
+	SetWarning(c, v1alpha1.ConditionRetentionFailed, failure.Reason, failure.Text)
 
-	expiring := rule.Expiring(c.backup.BackupStatus(), c.out.ExpectedSnapshot(), c.clock.Now())
+	expiring := rule.Expiring(c.Status, c.out.ExpectedSnapshot(), c.Clock.Now())
 	text := expiringText(rule, expiring)
-	if text == "" && rule.IsSet() && len(c.backup.BackupStatus().Snapshots) == 0 && c.Condition(v1alpha1.ConditionSnapshotsExpiring) != nil {
+	if text == "" && rule.IsSet() && len(c.Status.Snapshots) == 0 && c.Condition(v1alpha1.ConditionSnapshotsExpiring) != nil {
 		text = "No snapshot is left in the store. The condition Ready says when the next one is taken."
 	}
-	setWarning(c, v1alpha1.ConditionSnapshotsExpiring, v1alpha1.ReasonLifecycleRule, text)
+	SetWarning(c, v1alpha1.ConditionSnapshotsExpiring, v1alpha1.ReasonLifecycleRule, text)
 }
 
 func expiringText(l backup.Lifecycle, expiring []v1alpha1.Snapshot) string {

@@ -1,4 +1,4 @@
-package backup
+package health
 
 import (
 	"fmt"
@@ -22,16 +22,16 @@ const (
 
 // reportAlterations sets the conditions about what others did in the store.
 func (c *summary) reportAlterations() {
-	all := &c.backup.BackupStatus().Conditions
+	all := &c.Status.Conditions
 	if c.out.Catalog != nil {
-		setChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.out.Catalog.Untrusted, kindOf(c.backup)))
-		setWarning(c, v1alpha1.ConditionConcurrentHistory, v1alpha1.ReasonChangedInStore, copyText(c.out.Catalog.ActiveCopy(c.clock.Now())))
+		SetChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.out.Catalog.Untrusted, c.Kind))
+		SetWarning(c, v1alpha1.ConditionConcurrentHistory, v1alpha1.ReasonChangedInStore, copyText(c.out.Catalog.ActiveCopy(c.Clock.Now())))
 	}
 	if len(c.out.Vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
 		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, vanishedText(c.out.Vanished, c.out.Remaining))
 	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil &&
-		c.clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
+		c.Clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished)
 	}
 }
@@ -45,13 +45,6 @@ func copyText(newest *backup.Entry) string {
 		"In the copy, delete the backup or give it another prefix.", newest.Name)
 }
 
-func markerText(doubt error) string {
-	if doubt == nil {
-		return ""
-	}
-	return "Snapshots are still taken, but none are deleted and no restore can start: " + conditions.OneLine(doubt) + "."
-}
-
 func unprovedText(all []backup.Untrusted, kind string) string {
 	if len(all) == 0 {
 		return ""
@@ -62,7 +55,7 @@ func unprovedText(all []backup.Untrusted, kind string) string {
 	}
 	last, otherwise := all[len(all)-1], "put the earlier secrets bundle back if you have replaced it, or restore a snapshot that you trust by name with --allow-unsigned"
 	check := "Check"
-	if kind != talosKind {
+	if kind != TalosKind {
 		check = "If another cluster with this name uses the prefix, keep them, and give each backup its own prefix. Otherwise, check"
 		otherwise = "add the age identity that they were taken with to the Secret, below the current identity"
 	}
@@ -92,8 +85,8 @@ func (c *summary) warnOfAltered(was []metav1.Condition) {
 	}
 }
 
-// setChangedInStore sets a condition, or removes it if text is empty.
-func setChangedInStore(f frame, kind, text string) {
+// SetChangedInStore sets a condition, or removes it if text is empty.
+func SetChangedInStore(f Conditions, kind, text string) {
 	if text == "" {
 		f.RemoveConditions(kind)
 		return
