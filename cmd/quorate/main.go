@@ -59,7 +59,9 @@ func newRootCommand() *cobra.Command {
 	root.SetUsageFunc(cli.PrintUsage)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.UsageError(err) })
 	root.AddCommand(newManagerCommand(), policy.NewCommand(), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
-	root.AddCommand(withHeartbeat(newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backup.NewCommand(), restore.NewCommand(buildVersion(version, debug.ReadBuildInfo)))...)
+	backups, built := backup.NewCommand(), buildVersion(version, debug.ReadBuildInfo)
+	root.AddCommand(withHeartbeat(newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backups, restore.NewCommand(built))...)
+	backups.AddCommand(backup.NewRunCommand(built)) // It has a log instead of a heartbeat.
 	root.AddCommand(podCommands()...)
 	return root
 }

@@ -108,3 +108,20 @@ func (c *Catalog) NotePutBack(before *Seen, taken string, now time.Time) *Seen {
 	slices.Sort(seen.complete)
 	return seen
 }
+
+// NoteLateArrivals sets KeptUntil in the snapshots that have reached the store after a newer one. That needs no earlier
+// listing and only the store's clock, so it also finds a snapshot that was pruned and put back within lateUpload.
+func (c *Catalog) NoteLateArrivals(now time.Time) {
+	earliest := now.Add(lateUpload)
+	for i, e := range c.Taken {
+		arrived := e.MetaObject.Modified
+		until := arrived.Add(putBackAge).Truncate(time.Second)
+		switch {
+		case e.isAhead(now), arrived.IsZero(), arrived.Sub(now) > lateUpload:
+		case !arrived.After(earliest):
+			earliest = arrived
+		case until.After(now):
+			c.Taken[i].KeptUntil = Later(e.KeptUntil, until)
+		}
+	}
+}

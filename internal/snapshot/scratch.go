@@ -14,6 +14,8 @@ type Scratch struct {
 	Size int64
 	// KeepFreePercent is the part of the node's disk below which the kubelet evicts pods.
 	KeepFreePercent int
+	// MinFree takes the place of KeepFreePercent on a disk that etcd may share, in bytes. It has no exception for small files.
+	MinFree int64
 }
 
 const (
@@ -50,6 +52,9 @@ func (s Scratch) maxSize() int64 {
 // roomOnNode returns how many more bytes the shares may write into dir. It is negative if they have too much.
 func (s Scratch) roomOnNode(dir string) int64 {
 	free, total, err := diskSpace(dir)
+	if err == nil && s.MinFree > 0 {
+		return int64(free) - s.MinFree
+	}
 	if err != nil || s.KeepFreePercent == 0 { // Writing reports the error.
 		return math.MaxInt64 / 2
 	}

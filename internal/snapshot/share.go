@@ -122,6 +122,10 @@ func (s *share) takeDisk(dir string, bytes int64) error {
 		return ErrRestoreNeedsRoom
 	}
 	if room := scratch.roomOnNode(dir); bytes > room || room < 0 {
+		if scratch.MinFree > 0 {
+			return fmt.Errorf("%w: %s would have less than %s free (--min-free); free up disk space, or choose another --scratch",
+				disk.ErrFull, dir, format.Bytes(scratch.MinFree))
+		}
 		return fmt.Errorf("%w: the snapshot needs %s more, which would leave the manager's node less than %d%% of its disk and make the kubelet evict pods; "+
 			"free up disk space, or move the manager to a node with a larger disk", disk.ErrFull, format.Bytes(max(1, bytes-room)), scratch.KeepFreePercent)
 	}

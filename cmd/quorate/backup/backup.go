@@ -43,6 +43,7 @@ const backupHelp = `List, create, import, verify, read and save the snapshots of
 
 An EtcdBackup, an ExternalEtcdBackup or a TalosEtcdBackup takes snapshots on a schedule. Each
 snapshot is encrypted, uploaded, read back from the object store and verified before it is listed.
+quorate backup run does the same without Kubernetes.
 
 If backups of several kinds have the same name, use KIND/NAME.`
 
@@ -61,7 +62,7 @@ func newBackupCommandOf(o *options) *cobra.Command {
 		RunE:    cli.ShowHelp,
 	}
 	o.stderr = cmd.ErrOrStderr
-	cmd.AddCommand(newNowCommand(o), newImportCommand(o))
+	cmd.AddCommand(newNowCommand(o), newImportCommand(o), newKeygenCommand())
 	for _, newReader := range []func(*options) *cobra.Command{
 		newListCommand, newVerifyCommand, newKeysCommand, newGetCommand, newHistoryCommand, newDiffCommand, newExportCommand, newSaveCommand, newUsageCommand,
 	} {

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/operate"
@@ -26,7 +28,7 @@ import (
 )
 
 func newListCommand(o *options) *cobra.Command {
-	all, ranges := false, false
+	var all, ranges, latest bool
 	cmd := &cobra.Command{
 		Use:   "list [BACKUP]",
 		Short: "List complete snapshots, newest first",
@@ -34,15 +36,24 @@ func newListCommand(o *options) *cobra.Command {
 
 For a continuous backup, the table is followed on standard error by the ranges
 that can be restored, and by how far the recording is behind. With --ranges,
-these are printed on standard output instead of the snapshots.`,
+these are printed on standard output instead of the snapshots.
+
+With --store and --latest, one line has the revision and the time of the newest
+state, and the store. To find the newest of several stores, sort their lines.`,
 		Example: `  quorate backup list -n factory
   quorate backup list hourly -n factory --ranges -o json
   quorate backup list hourly -n factory -o json | jq -r '.[0].name'`,
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error { return o.list(cmd, args, all, ranges) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if latest {
+				return o.printLatest(cmd, ranges)
+			}
+			return o.list(cmd, args, all, ranges)
+		},
 	}
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "List across all namespaces.")
 	cmd.Flags().BoolVar(&ranges, "ranges", false, "List the restorable ranges of continuous backups instead of snapshots.")
+	cmd.Flags().BoolVar(&latest, "latest", false, "With --store: print only the state that save --latest would write.")
 	o.addFlags(cmd)
 	return cmd
 }
@@ -135,6 +146,29 @@ func (o *options) listStore(cmd *cobra.Command, ranges bool) error {
 		})
 	}
 	return o.printList(cmd, found, recordings, ranges)
+}
+
+func (o *options) printLatest(cmd *cobra.Command, ranges bool) error {
+	if !o.offline.isSet() || ranges {
+		return cli.UsageError(errors.New("--latest needs --store, and cannot be combined with --ranges"))
+	}
+	w, location := &workspace{options: o, stderr: cmd.ErrOrStderr()}, o.offline.store.Location
+	ctx, cancel := progress.WithTimeout(cmd.Context(), snapshot.DefaultTime)
+	defer cancel()
+	if _, err := w.connectToStore(ctx); err != nil {
+		return fmt.Errorf("%s: %w", location, err)
+	}
+	p, err := w.choose(ctx, backup.Request{Purpose: backup.ToSave, Target: &v1alpha1.RestoreTarget{Latest: true}})
+	if err != nil {
+		return fmt.Errorf("%s: save --latest would fail: %w", location, progress.Explain(ctx, err))
+	}
+	w.printWarnings(p)
+	at := conditions.Time(p.Time)
+	if o.output != "table" {
+		return cli.PrintData(cmd.OutOrStdout(), map[string]any{"revision": p.Revision, "time": at, "store": location}, o.output)
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%d\t%s\t%s\n", p.Revision, at, location)
+	return err
 }
 
 func isExternal(b v1alpha1.Backup) bool {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/standalone"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
@@ -52,7 +53,8 @@ func (o *offlineOptions) extend(cmd *cobra.Command, permissions string) *cobra.C
 	flags := pflag.NewFlagSet("offline", pflag.ContinueOnError)
 	o.store.AddFlags(flags, "Replaces BACKUP.")
 	flags.StringVar(&o.identity, "identity", "", "With --store: the file with the backup's age identity.")
-	flags.StringVar(&o.source, "source", "", "With --store: the cluster to read, as NAMESPACE/NAME, if the store has several.")
+	flags.StringVar(&o.source, "source", "",
+		"With --store: the cluster to read, if the store has several: NAMESPACE/NAME, or the --name of quorate backup run.")
 	if cmd.Flag("bundle") == nil { // export also takes a bundle without --store.
 		flags.StringVar(&o.bundle, "bundle", "", "With --store: the file with the Talos secrets bundle.")
 	}
@@ -183,6 +185,9 @@ func (w *workspace) connectToStore(ctx context.Context) (*backup.Cluster, error)
 }
 
 func (o *offlineOptions) sourceAmong(clusters map[string]*backup.Cluster) (*backup.Cluster, error) {
+	if owner := standalone.OwnerOf(o.source); clusters[owner.Namespace+"/"+owner.Cluster] != nil {
+		return clusters[owner.Namespace+"/"+owner.Cluster], nil
+	}
 	names := slices.Sorted(maps.Keys(clusters))
 	choices := "--source " + strings.Join(names, " or --source ")
 	switch {

@@ -54,6 +54,9 @@ func (c *contents) refresh(ctx context.Context) error {
 	}
 	if !c.settings.Lifecycle().IsSet() { // The bucket's rule would not respect keptUntil.
 		c.memory.seen = catalog.NotePutBack(c.memory.seen, c.out.Taken, now)
+		if c.settings.IsStateless {
+			catalog.NoteLateArrivals(now)
+		}
 	}
 	catalog = catalog.SeenBy(viewpoint, now)
 	c.catalog = &catalog

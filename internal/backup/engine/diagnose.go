@@ -28,6 +28,7 @@ var storeFailures = []struct {
 	{store.ErrSettings, v1alpha1.ReasonStoreUnusable, "use", "", true},
 	{store.ErrDenied, v1alpha1.ReasonStoreUnusable, "use", "Check the credentials (spec.objectStore.credentialsRef) and their permissions; ", true},
 	{store.ErrRefused, v1alpha1.ReasonStoreUnusable, "use", "Check spec.objectStore and the bucket's settings; ", true},
+	{store.ErrFull, v1alpha1.ReasonStoreUnusable, "write to", "Free up disk space, or shorten the retention; ", true},
 	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "reach", "", false},
 }
 

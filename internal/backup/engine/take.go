@@ -40,7 +40,7 @@ type taker struct {
 // decide gathers the demands, and finds the snapshot that is due.
 func (c *taker) decide(context.Context) error {
 	now := c.env.Clock.Now()
-	scheduled, err := snapshot.Due(c.settings.Schedule, backup.Later(c.contents.catalog.LastScheduled(now), c.settings.Created))
+	scheduled, err := c.settings.nextScheduled(c.contents.catalog.LastScheduled(now))
 	if err != nil {
 		return c.out.stop(Problem{
 			Reason: v1alpha1.ReasonScheduleUnusable, Stalls: true,
@@ -75,6 +75,17 @@ func (c *taker) decide(context.Context) error {
 		c.out.AgainWithin(Soonest) // Only a snapshot of a later second answers the request.
 	}
 	return nil
+}
+
+// nextScheduled takes the time of the last snapshot, or zero.
+func (s *Settings) nextScheduled(last time.Time) (time.Time, error) {
+	switch {
+	case !s.IsStateless:
+		last = backup.Later(last, s.Created)
+	case last.IsZero():
+		return s.Created, nil
+	}
+	return snapshot.Due(s.Schedule, last)
 }
 
 // additionalSnapshot returns why a snapshot is needed that displaces no other, and when it may be taken.

@@ -1,0 +1,131 @@
+package backup
+
+import (
+	"go/scanner"
+	"go/token"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/backup/standalone"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+func TestRunRefuses(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeIdentity(t, "identity")
+	for flags, want := range map[string]string{
+		"":                               "--store: there is no directory unmounted; mount its disk",
+		"--name=":                        "--name is required",
+		"--name=../a":                    "--name is required",
+		"--identity=":                    "quorate backup keygen",
+		"--identity=missing":             "--identity: open missing",
+		"--recipient=age1":               "--recipient[0] is not a valid age recipient",
+		"--schedule=often":               `--schedule "often" is not a valid schedule`,
+		"--retention=0":                  "--retention must be from 1 to 500",
+		"--keep-weekly=-1":               "--keep-weekly must be from 0 to 300",
+		"--interval=1s":                  "--interval must be from 5s to 10m",
+		"--window=0":                     "--window must be 1 to 20,000 times --interval",
+		"--interval=0 --window=1h":       "--window cannot be combined with --interval 0",
+		"--once --interval=5s":           "--interval cannot be combined with --once",
+		"--lifecycle-expiration-days=30": "needs a bucket",
+		"--user=root":                    "--user needs a password",
+	} {
+		cmd := NewRunCommand("test")
+		cmd.SetArgs(strings.Fields("--name=a --store=unmounted --identity=identity " + flags))
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(io.Discard)
+		if err := cmd.ExecuteContext(t.Context()); cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want the usage error %q", flags, err, want)
+		}
+	}
+	if files, _ := filepath.Glob("*"); len(files) != 1 {
+		t.Errorf("want no new key or directory, got %q", files)
+	}
+}
+
+func TestRunReadsEtcdctlVariables(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeIdentity(t, "identity")
+	t.Setenv("ETCDCTL_ENDPOINTS", "a.example.com:2379,b.example.com:2379")
+	t.Setenv("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true")
+	t.Setenv("ETCDCTL_USER", "backup:pass:word")
+	for passed, want := range map[string]string{
+		"": "https://a.example.com:2379 https://b.example.com:2379", "--endpoints=c.example.com:2379": "https://c.example.com:2379",
+	} {
+		o, flags := &runOptions{}, pflag.NewFlagSet("run", pflag.ContinueOnError)
+		o.addFlags(flags)
+		check(t, flags.Parse(strings.Fields("--name=a --store=. --identity=identity "+passed)))
+		config, err := o.config(flags)
+		check(t, err)
+		if strings.Join(config.Endpoints, " ") != want || o.etcd.User != "backup" || o.etcd.Password != "pass:word" {
+			t.Errorf("%s: got %q and %+v, want %s", passed, config.Endpoints, o.etcd, want)
+		}
+	}
+}
+
+func TestMinFree(t *testing.T) {
+	var got freeSpace
+	for text, want := range map[string]freeSpace{"0": {true, 0, 0}, "2Gi": {true, 2 << 30, 0}, "1.5 GB": {true, 15e8, 0}, "20%": {true, 0, 20}} {
+		if err := got.parse(text); err != nil || got != want {
+			t.Errorf("%s: got %+v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"", "20", "1,5GiB", "-1GiB", "100%", "15EiB"} {
+		if got.parse(text) == nil {
+			t.Errorf("%q is read as %+v", text, got)
+		}
+	}
+}
+
+func TestKeygen(t *testing.T) {
+	w := newReadWorld(t, nil)
+	w.says(0, "keygen new.txt", "Keep a copy")
+	first, err := os.ReadFile("new.txt")
+	check(t, err)
+	_, err = snapshot.ParseKey(first)
+	check(t, err)
+	w.says(1, "keygen new.txt", "already exists")
+	info, err := os.Stat("new.txt")
+	check(t, err)
+	if second, _ := os.ReadFile("new.txt"); !slices.Equal(first, second) || info.Mode().Perm() != 0o600 {
+		t.Errorf("the key has changed, or its mode %s is not private", info.Mode())
+	}
+}
+
+func TestListLatest(t *testing.T) {
+	w := newStoreWorld(t)
+	w.says(0, "list --latest"+fromStore, "14\t2030-01-02T14:03:00Z\tbucket\n")
+	w.says(0, "list --latest -o yaml"+fromStore, "revision: 14")
+	w.says(2, "list --latest", "--latest needs --store")
+}
+
+// The packages that the command shares with the controller word their messages for a resource.
+func TestNoMessageNamesASpec(t *testing.T) {
+	// Only a resource has a Secret or a provider, or shares its memory with another backup.
+	unreachable := regexp.MustCompile(`Secret of spec|credentialsRef is not set|spec\.objectStore\.provider|from another backup`)
+	for _, dir := range strings.Fields("backup backup/engine backup/health store snapshot snapshot/changes snapshot/recorder snapshot/stored") {
+		paths, _ := filepath.Glob(filepath.Join("../../../internal", dir, "*.go"))
+		if len(paths) == 0 {
+			t.Errorf("internal/%s has no sources", dir)
+		}
+		for _, path := range slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
+			source, err := os.ReadFile(path)
+			check(t, err)
+			var s scanner.Scanner
+			s.Init(token.NewFileSet().AddFile(path, -1, len(source)), source, nil, 0)
+			for _, kind, text := s.Scan(); kind != token.EOF; _, kind, text = s.Scan() {
+				if kind == token.STRING && strings.Contains(standalone.Reword(text), "spec.") && !unreachable.MatchString(text) {
+					t.Errorf("%s: standalone.Reword leaves a field in %s", path, text)
+				}
+			}
+		}
+	}
+}

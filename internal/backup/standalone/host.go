@@ -1,0 +1,158 @@
+package standalone
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/backup/external"
+	"github.com/quorate/quorate/internal/backup/health"
+	"github.com/quorate/quorate/internal/base/conditions"
+)
+
+const (
+	// replacedFor is how long a replaced cluster is reported.
+	replacedFor = 24 * time.Hour
+	listCommand = "quorate backup list with the same --store and --identity"
+)
+
+// Open implements engine.Host.
+func (r *runner) Open(ctx context.Context) error {
+	if r.hasHistory {
+		r.Source = r.survey(ctx, r.tracker.Load())
+		return nil
+	}
+	// No status says which of the store's histories is this cluster's, so the cluster is asked for its ID first.
+	probed := r.survey(ctx, external.NewTracker(external.Known{}, external.ReadProgress, r.input.Clock))
+	cluster, hasResponded := probed.Cluster()
+	if !hasResponded {
+		r.Source = probed
+		return nil
+	}
+	catalog, err := r.input.Cache.List(ctx, r.input.Settings.ID, r.Repository())
+	if err != nil {
+		return err
+	}
+	known := external.Known{Catalog: catalog, LastListed: newestOf(catalog, cluster.Source.EtcdClusterID, time.Now())}
+	r.Source, r.hasHistory = r.survey(ctx, external.NewTracker(known, external.ReadProgress, r.input.Clock)), true
+	return nil
+}
+
+func (r *runner) survey(ctx context.Context, t *external.Tracker) external.Source {
+	defer r.tracker.Store(t) // Refresh needs the endpoints.
+	return t.Survey(ctx, r.config.Endpoints, r.config.Credentials)
+}
+
+// newestOf returns the name of the newest snapshot with a cluster ID, or "". A later snapshot may be a restored copy's.
+func newestOf(catalog backup.Catalog, clusterID string, now time.Time) string {
+	for _, m := range catalog.Past(now) {
+		if m.EtcdClusterID == clusterID {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// Repository implements engine.Host.
+func (r *runner) Repository() backup.Repository {
+	return backup.Open(r.config.Store, r.config.Key, OwnerOf(r.config.Name))
+}
+
+// SaveStatus implements engine.Host.
+func (r *runner) SaveStatus(context.Context) error {
+	r.saveStatus()
+	return nil
+}
+
+func (r *runner) saveStatus() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reporter(r.input.Status).DescribeRecording()
+	r.input.Status.DeepCopyInto(r.input.Saved)
+}
+
+// Announce implements engine.Host.
+func (r *runner) Announce(_ context.Context, progress string) error {
+	if progress == "" {
+		progress = "taking a snapshot"
+	}
+	r.log.Info(progress)
+	return nil
+}
+
+// Report implements engine.Host.
+func (r *runner) Report(ctx context.Context, out *engine.Outcome) error {
+	if err := ctx.Err(); err != nil { // A snapshot that SIGTERM has interrupted is no failure.
+		return err
+	}
+	r.report(out)
+	return nil
+}
+
+func (r *runner) report(out *engine.Outcome) {
+	if out.Problem != nil && *out.Problem == engine.AccessDenied {
+		out.Problem = new(r.config.Credentials.AccessDenied())
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	status := r.input.Status
+	r.reporter(status).Report(out, r.reportSource)
+	r.config.Metrics.CountVanished(len(out.Vanished))
+	status.DeepCopyInto(r.input.Saved)
+	r.outcome = *out
+	r.logStatus(status)
+}
+
+func (r *runner) reportSource(catalog *backup.Catalog) {
+	replaced := ""
+	if len(catalog.EarlierUIDs()) > 0 && time.Since(r.Since()) < replacedFor {
+		replaced = fmt.Sprintf("At %s, Quorate found that the cluster was restored, emptied or replaced, or that another cluster uses this "+
+			"--name and --store. It backs up the new data, and keeps all earlier snapshots. To list them, run %s.",
+			conditions.Time(r.Since()), listCommand)
+	}
+	set := func(kind, text string) { health.SetWarning(conditionsOf{r.input.Status}, kind, kind, text) }
+	set(v1alpha1.ConditionCertificateExpiring, r.config.Credentials.ExpiryText("", time.Now()))
+	set(v1alpha1.ConditionEndpointsOutdated, r.OutdatedText())
+	set(v1alpha1.ConditionClusterReplaced, replaced)
+}
+
+func (r *runner) reporter(status *engine.Status) health.Reporter {
+	return health.Reporter{
+		Conditions: conditionsOf{status}, Status: status, Engine: &r.engine, Metrics: r.config.Metrics, Clock: r.input.Clock,
+		Kind: health.ExternalKind, Policy: r.config.Policy, Created: r.input.Settings.Created, Scratch: r.config.Scratch,
+	}
+}
+
+// CountAttempt implements engine.Host.
+func (r *runner) CountAttempt(took time.Duration, err error) {
+	r.config.Metrics.CountAttempt(took, err)
+}
+
+// WatchForWork implements engine.Host. The settings never change.
+func (*runner) WatchForWork() func(context.Context) bool {
+	return func(context.Context) bool { return false }
+}
+
+// RequestCycle implements engine.Listener.
+func (r *runner) RequestCycle(within time.Duration) { r.cycles.AddAfter(struct{}{}, within) }
+
+// RecordingChanged implements engine.Listener. It works on a copy, because a cycle may be changing the status.
+func (r *runner) RecordingChanged(context.Context) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	status := r.input.Saved.DeepCopy()
+	r.reporter(status).DescribeRecording()
+	r.logRecording(status)
+}
+
+// ReportGaps implements engine.Listener.
+func (r *runner) ReportGaps(reason, _ string, gaps int, text string) {
+	r.config.Metrics.CountGaps(gaps)
+	r.log.Warn(text, "reason", reason)
+}
+
+// SecondPartIsReady implements engine.Listener. No restore asks this backup for a safety snapshot.
+func (*runner) SecondPartIsReady() {}

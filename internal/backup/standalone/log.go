@@ -1,0 +1,117 @@
+package standalone
+
+import (
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/base/conditions"
+)
+
+// newLogger rewords every message and error. retrying replaces engine.Retrying.
+func newLogger(w io.Writer, retrying string) *slog.Logger {
+	reword := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key != slog.MessageKey && a.Key != "error" && a.Key != "err" {
+			return a
+		}
+		text := strings.ReplaceAll(Reword(conditions.WithoutRPC(a.Value.String())), engine.Retrying, retrying)
+		return slog.String(a.Key, strings.TrimRight(text, "; "))
+	}
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{ReplaceAttr: reword}))
+}
+
+// isNews reports whether the state of a subject has changed since the last call. The lock must be held.
+func (r *runner) isNews(subject, state string) bool {
+	was := r.logged[subject]
+	r.logged[subject] = state
+	return was != state
+}
+
+// warnings are the conditions that exist only while something is wrong.
+var warnings = []string{
+	v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionSnapshotsVanished, v1alpha1.ConditionSnapshotsExpiring,
+	v1alpha1.ConditionConcurrentHistory, v1alpha1.ConditionRetentionFailed, v1alpha1.ConditionScratchSpaceLow,
+	v1alpha1.ConditionCertificateExpiring, v1alpha1.ConditionEndpointsOutdated, v1alpha1.ConditionClusterReplaced,
+}
+
+// logStatus logs what has changed. The lock must be held.
+func (r *runner) logStatus(status *engine.Status) {
+	ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady)
+	switch {
+	case ready.Status == metav1.ConditionTrue || ready.Reason == v1alpha1.ReasonNotRecording:
+		if r.isNews(ready.Type, "") {
+			r.log.Info("the problem has ended", "condition", ready.Type)
+		}
+	case ready.Reason != v1alpha1.ReasonNoSnapshot && r.isNews(ready.Type, ready.Message):
+		r.log.Error(ready.Message, "condition", ready.Type, "reason", ready.Reason)
+	}
+	r.logRecording(status)
+	for _, kind := range warnings {
+		switch c := meta.FindStatusCondition(status.Conditions, kind); {
+		case c == nil && r.isNews(kind, ""):
+			r.log.Info("the problem has ended", "condition", kind)
+		case c != nil && r.isNews(kind, c.Message):
+			r.log.Warn(c.Message, "condition", kind)
+		}
+	}
+	for _, s := range status.Snapshots {
+		if s.KeptUntil != nil && r.isNews(s.Name, "put back") {
+			r.log.Info("keeping a snapshot that was put back", "name", s.Name, "until", conditions.Time(s.KeptUntil.Time))
+		}
+	}
+}
+
+// logRecording goes by the reason, because the message can change with every attempt. The lock must be held.
+func (r *runner) logRecording(status *engine.Status) {
+	c := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionRecording)
+	switch {
+	case c == nil || c.Reason == engine.ReasonStarting || !r.isNews(c.Type, c.Reason):
+	case c.Status == metav1.ConditionTrue || c.Reason == v1alpha1.ReasonAwaitingSnapshot:
+		r.log.Info(c.Message, "condition", c.Type)
+	case c.Message != r.logged[v1alpha1.ConditionReady]:
+		r.log.Error(c.Message, "condition", c.Type, "reason", c.Reason)
+	}
+}
+
+func (r *runner) logSchedule() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := r.outcome.RetryAt
+	if next.IsZero() {
+		next = r.outcome.ExpectedSnapshot()
+	}
+	if next.After(time.Now()) && r.isNews("schedule", conditions.Time(next)) {
+		r.log.Info("waiting for the next snapshot", "due", conditions.Time(next))
+	}
+}
+
+// conditionsOf implements health.Conditions. It drops the events, each of which repeats a condition that is logged.
+type conditionsOf struct{ status *engine.Status }
+
+func (c conditionsOf) Condition(kind string) *metav1.Condition {
+	return meta.FindStatusCondition(c.status.Conditions, kind)
+}
+
+func (c conditionsOf) SetCondition(kind string, is bool, reason, message string) {
+	condition := metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: reason, Message: message}
+	if is {
+		condition.Status = metav1.ConditionTrue
+	}
+	meta.SetStatusCondition(&c.status.Conditions, condition)
+}
+
+func (c conditionsOf) RemoveConditions(kinds ...string) {
+	for _, kind := range kinds {
+		meta.RemoveStatusCondition(&c.status.Conditions, kind)
+	}
+}
+
+func (conditionsOf) Record(_, _, _ string) {}
+
+func (conditionsOf) Warn(_, _ string) {}
