@@ -44,6 +44,25 @@ func (p *Page) Commands(section string) (lines []string) {
 	return lines
 }
 
+// Example returns the blocks of one language under a heading, after replacing pairs of old and new text. It fails if the page no
+// longer has such a block, or an old text.
+func (p *Page) Example(section, language string, changes ...string) (code string, _ error) {
+	for _, block := range p.Blocks {
+		if block.Language == language && block.Section == section {
+			code += block.Text
+		}
+	}
+	if code == "" {
+		return "", fmt.Errorf("%s#%s has no %s block", p.Path, section, language)
+	}
+	for i := 0; i < len(changes); i += 2 {
+		if !strings.Contains(code, changes[i]) {
+			return "", fmt.Errorf("the example in %s#%s lacks %q", p.Path, section, changes[i])
+		}
+	}
+	return strings.NewReplacer(changes...).Replace(code), nil
+}
+
 // ReadAll reads the pages under docs, and those at the top of the repository and of test.
 func ReadAll(root string) ([]Page, error) {
 	paths := []string{"README.md", "CONTRIBUTING.md", "SECURITY.md", "test/README.md"}

@@ -76,17 +76,23 @@ func Start(ctx context.Context, options Options) (*Cluster, error) {
 }
 
 func (c *Cluster) start(ctx context.Context) error {
-	for _, step := range []struct {
-		what string
-		do   func(context.Context) error
-	}{
+	return c.runSteps(ctx, []step{
 		{"finding the programs of a node", c.findTools},
 		{"taking a place on this machine", c.prepare},
 		{"making images", c.makeImages},
 		{"starting the control plane", c.startPlane},
 		{fmt.Sprintf("starting %d nodes", c.options.Nodes), c.startNodes},
 		{"waiting for nodes and DNS", c.waitReady},
-	} {
+	})
+}
+
+type step struct {
+	what string
+	do   func(context.Context) error
+}
+
+func (c *Cluster) runSteps(ctx context.Context, steps []step) error {
+	for _, step := range steps {
 		began := time.Now()
 		if err := step.do(ctx); err != nil {
 			return fmt.Errorf("%s: %w", step.what, err)
@@ -173,17 +179,22 @@ func newClient(kubeconfig string, timeout time.Duration) (*rest.Config, client.C
 }
 
 func (c *Cluster) startNodes(context.Context) error {
-	for number := 1; number <= c.options.Nodes; number++ {
-		m := &machine{name: nodeName(number), dir: filepath.Join(c.claim.dir, nodeName(number))}
-		if err := c.files.node(number, c.archives()); err != nil {
-			return err
-		}
-		c.nodes = append(c.nodes, m)
-		if err := c.PowerOn(m.name); err != nil {
+	for range c.options.Nodes {
+		if _, err := c.addNode(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (c *Cluster) addNode() (*machine, error) {
+	number := len(c.nodes) + 1
+	m := &machine{name: nodeName(number), dir: filepath.Join(c.claim.dir, nodeName(number))}
+	if err := c.files.node(number, c.archives()); err != nil {
+		return nil, err
+	}
+	c.nodes = append(c.nodes, m)
+	return m, c.PowerOn(m.name)
 }
 
 func (c *Cluster) waitReady(ctx context.Context) error {

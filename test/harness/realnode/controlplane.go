@@ -11,7 +11,7 @@ import (
 
 // ControlPlaneEtcd describes the API server's etcd, which has one member and requires client certificates.
 type ControlPlaneEtcd struct {
-	// Name and PeerURL are what etcdutl needs to restore the member.
+	// Name and PeerURL are what a restore of the member needs.
 	Name, PeerURL string
 	// ClientURL is reachable from pods, and from the programs that Cluster.Command runs.
 	ClientURL string

@@ -10,6 +10,8 @@
 //
 // Network connects several clusters as the internet would: by load balancers only.
 //
+// Kubeadm is a control plane that the real kubeadm sets up on such nodes.
+//
 // Talos is a cluster of real Talos nodes made of the same parts. See InTalosNetwork.
 //
 // It takes root and some packages: see Missing. Faults by the thousand, and in

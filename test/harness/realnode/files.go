@@ -36,6 +36,8 @@ type files struct {
 	claim     *claim
 	authority *Authority
 	templates *template.Template
+	// kubeadm is nil unless kubeadm sets up the nodes.
+	kubeadm *kubeadmValues
 }
 
 // values are what the templates name.
@@ -47,6 +49,7 @@ type values struct {
 	PublicDNS                  string
 	Volumes                    []string
 	DNSReplicas                int
+	Kubeadm                    *kubeadmValues
 }
 
 func newFiles(claim *claim, nodes, site int) (*files, error) {
@@ -60,9 +63,6 @@ func newFiles(claim *claim, nodes, site int) (*files, error) {
 	}
 	f := &files{nodes: nodes, site: site, claim: claim, authority: authority, templates: templates}
 	folders := []string{planeName + "/pki/etcd", "images"}
-	for number := 1; number <= nodes; number++ {
-		folders = append(folders, nodeName(number)+"/cni")
-	}
 	for _, volume := range f.values("").Volumes {
 		folders = append(folders, "volumes/"+volume)
 	}
@@ -78,7 +78,7 @@ func (f *files) values(name string) values {
 	v := values{
 		Dir: filepath.Join(f.claim.dir, name), Cgroup: f.claim.cgroup, Name: name,
 		Plane: planeAddress, Services: services, DNS: dnsAddress, AllPods: allPods,
-		Sandbox: pauseImage, CoreDNS: coreDNSImage, DNSReplicas: min(f.nodes, 2),
+		Sandbox: pauseImage, CoreDNS: coreDNSImage, DNSReplicas: min(f.nodes, 2), Kubeadm: f.kubeadm,
 	}
 	if f.site > 0 {
 		v.PublicDNS = routerAddress
@@ -147,6 +147,9 @@ func (f *files) plane() error {
 func (f *files) node(number int, archives []string) error {
 	v := f.values(nodeName(number))
 	v.Address, v.Pods = nodeAddress(number), f.podNetwork(number)
+	if err := os.MkdirAll(filepath.Join(v.Dir, "cni"), 0o755); err != nil {
+		return fmt.Errorf("make the node's folders: %w", err)
+	}
 	err := f.render(v, map[string]string{
 		"node.sh": "node.sh", "containerd.toml": "containerd.toml", "cni/pods.conflist": "pods.conflist",
 		"kubelet.yaml": "kubelet.yaml", "kube-proxy.yaml": "kube-proxy.yaml",
@@ -159,6 +162,9 @@ func (f *files) node(number int, archives []string) error {
 	}
 	if err := write(v.Dir, "images", []byte(strings.Join(append(archives, ""), "\n"))); err != nil {
 		return err
+	}
+	if f.kubeadm != nil {
+		return f.render(v, map[string]string{"kubeadm.yaml": "kubeadm.yaml"})
 	}
 	for name, subject := range map[string]Subject{
 		"kubelet":    {Name: "system:node:" + v.Name, Group: "system:nodes", DNS: []string{v.Name}, IPs: []string{v.Address}},

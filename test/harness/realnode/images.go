@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -36,6 +37,8 @@ type tools struct {
 	root  string // the repository's
 	plane string // kube-apiserver, kube-controller-manager, kubectl, etcd
 	nodes string // kubelet, containerd and the rest
+	// kubeadm is empty unless kubeadm sets up the nodes.
+	kubeadm string
 }
 
 func (c *Cluster) findTools(ctx context.Context) (err error) {
@@ -43,14 +46,14 @@ func (c *Cluster) findTools(ctx context.Context) (err error) {
 	return err
 }
 
-func findTools(ctx context.Context, options Options) (t tools, err error) {
+func findTools(ctx context.Context, options Options, flags ...string) (t tools, err error) {
 	if t.root, err = product.Root(ctx); err != nil {
 		return t, err
 	}
-	if t.plane, err = t.build(ctx, options); err != nil {
+	if t.plane, err = t.build(ctx, options, flags...); err != nil {
 		return t, err
 	}
-	t.nodes, err = t.build(ctx, options, "--nodes")
+	t.nodes, err = t.build(ctx, options, append(flags, "--nodes")...)
 	return t, err
 }
 
@@ -62,6 +65,9 @@ func (t tools) build(ctx context.Context, options Options, args ...string) (stri
 
 func (t tools) environment() []string {
 	path := []string{t.nodes, t.plane, "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
+	if t.kubeadm != "" {
+		path = slices.Insert(path, 2, t.kubeadm)
+	}
 	return []string{"PATH=" + strings.Join(path, ":"), "HOME=/"}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -31,6 +32,17 @@ func (c condaPackage) spec() string { return c.name + "==" + c.version }
 // origin is recorded beside a binary that came from the package.
 func (c condaPackage) origin() string { return "conda-forge " + c.spec() }
 
+// installOnce installs a whole package that has no other source, unless dir has it already.
+func (c condaPackage) installOnce(ctx context.Context, dir string, stderr io.Writer) error {
+	return fillOnce(ctx, dir, stderr, func(partial string) error {
+		installer := newConda()
+		if installer == nil || os.Getenv(downloadsVariable) == "off" {
+			return fmt.Errorf("conda-forge needs Linux and micromamba, and %s must not be off", downloadsVariable)
+		}
+		return installer.install(ctx, partial, []string{c.spec()})
+	})
+}
+
 // kubePackage returns the package that contains a Kubernetes program.
 func kubePackage(minor, program string) condaPackage {
 	version, ok := condaKubernetes[minor]
@@ -40,7 +52,7 @@ func kubePackage(minor, program string) condaPackage {
 	switch program {
 	case "kubectl":
 		return condaPackage{"kubernetes-client", version}
-	case "kubelet", "kube-proxy":
+	case "kubeadm", "kubelet", "kube-proxy":
 		return condaPackage{"kubernetes-node", version}
 	default:
 		return condaPackage{"kubernetes-server", version}

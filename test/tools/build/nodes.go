@@ -1,6 +1,9 @@
 package main
 
 import (
+	"context"
+	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 )
@@ -29,6 +32,20 @@ func nodesPlan(root, minor string) (*plan, error) {
 			kubeTargets(kube, minor, kubeVersion, "kubelet", "kube-proxy", "kube-scheduler"),
 			small),
 	}, nil
+}
+
+// kubeadmMinor is the newest supported Kubernetes that conda-forge has.
+const kubeadmMinor = "1.34"
+
+// installKubeadm installs kubeadm, and prints its folder.
+func installKubeadm(ctx context.Context, root string, stdout, stderr io.Writer) error {
+	pkg := kubePackage(kubeadmMinor, "kubeadm")
+	dir := filepath.Join(root, "bin", "kubeadm-"+pkg.version)
+	if err := pkg.installOnce(ctx, dir, stderr); err != nil {
+		return fmt.Errorf("install kubeadm: %w", err)
+	}
+	_, err := fmt.Fprintln(stdout, filepath.Join(dir, "bin"))
+	return err
 }
 
 // containerdTargets leaves out the snapshotters that need a C compiler or tools

@@ -30,13 +30,7 @@ func installStore(ctx context.Context, root, name string, stdout, stderr io.Writ
 	switch pkg, isConda := condaStores[name]; {
 	case isConda:
 		dir += "-" + pkg.version
-		err = fillOnce(ctx, dir, stderr, func(partial string) error {
-			c := newConda()
-			if c == nil || os.Getenv(downloadsVariable) == "off" {
-				return fmt.Errorf("conda-forge needs Linux and micromamba, and %s must not be off", downloadsVariable)
-			}
-			return c.install(ctx, partial, []string{pkg.spec()})
-		})
+		err = pkg.installOnce(ctx, dir, stderr)
 	case name == "ceph":
 		err = fillOnce(ctx, dir, stderr, func(partial string) error {
 			return unpackDebian(ctx, partial, "radosgw", "ceph-mon", "ceph-osd", "ceph-base", "ceph-common")

@@ -19,6 +19,20 @@ for dir in /var/lib/kubelet /var/lib/containerd /var/lib/cni /var/log/pods; do
   mkdir -p $dir "$PWD$dir"
   mount --bind "$PWD$dir" $dir
 done
+{{- if .Kubeadm}}
+# kubeadm and the manual write to these directories.
+for dir in /etc /usr/local/bin /mnt; do
+  mkdir -p /run/overlay$dir/{upper,work}
+  mount -t overlay overlay -o lowerdir=$dir,upperdir=/run/overlay$dir/upper,workdir=/run/overlay$dir/work $dir
+done
+rm -rf /etc/kubernetes /etc/resolv.conf /etc/hosts
+touch /etc/resolv.conf /etc/hosts
+mkdir -p /etc/kubernetes/manifests
+for dir in /var/lib/etcd /mnt/backup; do
+  mkdir -p $dir "$PWD$dir/lost+found"
+  mount --bind "$PWD$dir" $dir
+done
+{{- end}}
 # The kubelet insists on these three, and would set them for the whole machine.
 for name in vm/overcommit_memory kernel/panic kernel/panic_on_oops; do
   file=$PWD/${name//\//.}
@@ -57,6 +71,14 @@ while read -r image; do
   ctr -n k8s.io images import "$image" >>images.log 2>&1
 done <images
 : >images
+{{- if .Kubeadm}}
+: >running
+while sleep 1; do   # in place of the kubelet's systemd unit
+  [ -e /var/lib/kubelet/config.yaml ] || continue
+  kubelet --config=/var/lib/kubelet/config.yaml --cgroup-root=/{{.Cgroup}}/{{.Name}} --kubeconfig=/etc/kubernetes/kubelet.conf \
+    --bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf >>kubelet.log 2>&1 || :
+done
+{{- end}}
 kubelet --config=kubelet.yaml --kubeconfig=kubelet.kubeconfig --hostname-override={{.Name}} \
   --node-ip={{.Address}} >kubelet.log 2>&1 &
 kube-proxy --config=kube-proxy.yaml >kube-proxy.log 2>&1 &

@@ -13,6 +13,10 @@ table ip silence {
   chain output { type filter hook output priority 0; icmp type destination-unreachable drop; }
 }
 N
+{{- if .Kubeadm}}
+: >running
+while :; do sleep 3600; done   # The control plane runs on the nodes.
+{{- end}}
 
 while :; do
   # etcd has the ports and the certificates that kubeadm gives it.
