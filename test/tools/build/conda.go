@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +19,7 @@ const condaTimeout = 10 * time.Minute
 
 // condaKubernetes maps a Kubernetes minor to the patch release that is installed from
 // conda-forge. It can be older than the tool module's, and newer minors are not packaged.
-var condaKubernetes = map[string]string{"1.34": "1.34.3"}
+var condaKubernetes = map[string]string{"1.33": "1.33.4", "1.34": "1.34.3"}
 
 // condaHelm is the release of Helm that is installed from conda-forge.
 const condaHelm = "4.2.0"
@@ -31,6 +32,17 @@ func (c condaPackage) spec() string { return c.name + "==" + c.version }
 // origin is recorded beside a binary that came from the package.
 func (c condaPackage) origin() string { return "conda-forge " + c.spec() }
 
+// installOnce installs a whole package that has no other source, unless dir has it already.
+func (c condaPackage) installOnce(ctx context.Context, dir string, stderr io.Writer) error {
+	return fillOnce(ctx, dir, stderr, func(partial string) error {
+		installer := newConda()
+		if installer == nil || os.Getenv(downloadsVariable) == "off" {
+			return fmt.Errorf("conda-forge needs Linux and micromamba, and %s must not be off", downloadsVariable)
+		}
+		return installer.install(ctx, partial, []string{c.spec()})
+	})
+}
+
 // kubePackage returns the package that contains a Kubernetes program.
 func kubePackage(minor, program string) condaPackage {
 	version, ok := condaKubernetes[minor]
@@ -40,7 +52,7 @@ func kubePackage(minor, program string) condaPackage {
 	switch program {
 	case "kubectl":
 		return condaPackage{"kubernetes-client", version}
-	case "kubelet", "kube-proxy":
+	case "kubeadm", "kubelet", "kube-proxy":
 		return condaPackage{"kubernetes-node", version}
 	default:
 		return condaPackage{"kubernetes-server", version}

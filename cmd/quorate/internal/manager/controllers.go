@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -44,7 +45,9 @@ const pause = 2 * time.Second
 // controllers run in one replica at a time, unlike the gate.
 type controllers struct {
 	options Options
-	metrics *etcd.Metrics
+	// termMetrics has registered all metrics below.
+	termMetrics *lease.TermMetrics
+	metrics     *etcd.Metrics
 	// clusterMetrics are of TalosClusters.
 	clusterMetrics *cluster.Metrics
 	// backupMetrics are of all kinds of backups; backups follows them in this term.
@@ -58,22 +61,39 @@ type controllers struct {
 	delayer  *shutdownDelayer
 	// on is false where nothing but the gate is wanted.
 	on bool
+	// wereSetUp is set once this replica has been able to compete for the lease.
+	wereSetUp atomic.Bool
+}
+
+// ready is the readiness of a manager in an installation without a webhook.
+func (c *controllers) ready(*http.Request) error {
+	if !c.wereSetUp.Load() {
+		return errors.New("the controllers have not been set up; see the manager's log")
+	}
+	return nil
 }
 
 func newControllers(o Options, engine *cel.Engine, registry prometheus.Registerer, jobs *restores) (*controllers, error) {
-	metrics, err := etcd.NewMetrics(registry)
+	termMetrics, err := lease.NewTermMetrics(registry)
 	if err != nil {
 		return nil, err
 	}
-	clusterMetrics, err := cluster.NewMetrics(registry)
+	metrics, err := etcd.NewMetrics(termMetrics)
 	if err != nil {
 		return nil, err
 	}
-	backupMetrics, err := backup.NewMetrics(registry)
+	clusterMetrics, err := cluster.NewMetrics(termMetrics)
 	if err != nil {
 		return nil, err
 	}
-	return &controllers{options: o, metrics: metrics, clusterMetrics: clusterMetrics, backupMetrics: backupMetrics, engine: engine, restores: jobs, delayer: newShutdownDelayer(o, jobs), on: !o.GateOnly}, nil
+	backupMetrics, err := backup.NewMetrics(termMetrics)
+	if err != nil {
+		return nil, err
+	}
+	return &controllers{
+		options: o, termMetrics: termMetrics, metrics: metrics, clusterMetrics: clusterMetrics, backupMetrics: backupMetrics,
+		engine: engine, restores: jobs, delayer: newShutdownDelayer(o, jobs), on: !o.GateOnly,
+	}, nil
 }
 
 // run competes for the lease and reconciles while it holds it. Who loses it, since the
@@ -129,8 +149,10 @@ func (c *controllers) once(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.agentImage, err = agentImage(ctx, t.live, c.options); err != nil {
-		return err
+	if !c.options.DisableEtcd {
+		if t.agentImage, err = agentImage(ctx, t.live, c.options); err != nil {
+			return err
+		}
 	}
 	if t.recovery, err = c.readsRecoveryKinds(ctx, t.live); err != nil {
 		return err
@@ -150,10 +172,20 @@ func (c *controllers) once(ctx context.Context) error {
 			return fmt.Errorf("%w: %w", errControllers, err)
 		}
 	}
-	if err := m.Add(c.delayer.term(ctx)); err != nil {
+	if err := errors.Join(m.Add(c.delayer.term(ctx)), m.Add(manager.RunnableFunc(c.reportTerm))); err != nil {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
+	c.wereSetUp.Store(true)
+	defer c.termMetrics.End() // The last reconciles may have set gauges again.
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
+}
+
+// reportTerm runs while this process holds the lease.
+func (c *controllers) reportTerm(ctx context.Context) error {
+	c.termMetrics.Begin()
+	<-ctx.Done()
+	c.termMetrics.End()
+	return nil
 }
 
 // readTimeout bounds each uncached read of the controllers. Reads do not wait for admission webhooks.
@@ -192,8 +224,9 @@ func (c *controllers) readsKinds(ctx context.Context, live client.Reader, disabl
 		return err
 	}
 	// An API server that has just started refuses every kind, so the oldest one is asked for first.
-	if err := probe(&v1alpha1.EtcdList{}); err != nil {
-		return false, fmt.Errorf("list the Etcds: %w", err)
+	kind, oldest := c.options.oldestKind()
+	if err := probe(oldest); err != nil {
+		return false, fmt.Errorf("list the %s: %w", kind, err)
 	}
 	var err error
 	for _, list := range lists {
