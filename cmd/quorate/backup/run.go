@@ -29,7 +29,7 @@ encrypted snapshots, records every change between them, and prunes, as an Extern
 It needs no Kubernetes, and keeps no state outside the store. Failures are logged and retried.
 
 The connection flags are those of etcdctl, and default to its variables, such as ETCDCTL_ENDPOINTS.
-Renewed certificates are loaded automatically.
+Renewed certificates are loaded automatically. The signal SIGUSR1 requests a snapshot.
 
 ` + cli.StoreCredentialsHelp + `
 

@@ -109,8 +109,8 @@ func TestListLatest(t *testing.T) {
 
 // The packages that the command shares with the controller word their messages for a resource.
 func TestNoMessageNamesASpec(t *testing.T) {
-	// Only a resource has a Secret or a provider, or shares its memory with another backup.
-	unreachable := regexp.MustCompile(`Secret of spec|credentialsRef is not set|spec\.objectStore\.provider|from another backup`)
+	// Only a resource has a Secret or a provider, shares its memory with another backup, or is of an Etcd or of Talos.
+	unreachable := regexp.MustCompile(`Secret of spec|Ref is not set|objectStore\.provider|from another backup|restoreFrom|TalosMachine`)
 	for _, dir := range strings.Fields("backup backup/engine backup/health store snapshot snapshot/changes snapshot/recorder snapshot/stored") {
 		paths, _ := filepath.Glob(filepath.Join("../../../internal", dir, "*.go"))
 		if len(paths) == 0 {

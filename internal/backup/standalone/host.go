@@ -131,9 +131,9 @@ func (r *runner) CountAttempt(took time.Duration, err error) {
 	r.config.Metrics.CountAttempt(took, err)
 }
 
-// WatchForWork implements engine.Host. The settings never change.
-func (*runner) WatchForWork() func(context.Context) bool {
-	return func(context.Context) bool { return false }
+// WatchForWork implements engine.Host.
+func (r *runner) WatchForWork() func(context.Context) bool {
+	return func(context.Context) bool { return r.isRequested.Load() }
 }
 
 // RequestCycle implements engine.Listener.

@@ -67,14 +67,16 @@ func (r *runner) logStatus(status *engine.Status) {
 	}
 }
 
-// logRecording goes by the reason, because the message can change with every attempt. The lock must be held.
+// logRecording logs a failure once for each reason, because its message can change with every attempt. The lock must be held.
 func (r *runner) logRecording(status *engine.Status) {
 	c := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionRecording)
 	switch {
-	case c == nil || c.Reason == engine.ReasonStarting || !r.isNews(c.Type, c.Reason):
+	case c == nil || c.Reason == engine.ReasonStarting:
 	case c.Status == metav1.ConditionTrue || c.Reason == v1alpha1.ReasonAwaitingSnapshot:
-		r.log.Info(c.Message, "condition", c.Type)
-	case c.Message != r.logged[v1alpha1.ConditionReady]:
+		if r.isNews(c.Type, c.Message) {
+			r.log.Info(c.Message, "condition", c.Type)
+		}
+	case r.isNews(c.Type, c.Reason) && c.Message != r.logged[v1alpha1.ConditionReady]:
 		r.log.Error(c.Message, "condition", c.Type, "reason", c.Reason)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
+	"os/signal"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -73,6 +75,8 @@ type runner struct {
 	// cycles has at most one item, which is due at the earliest time that was requested.
 	cycles  workqueue.TypedDelayingInterface[struct{}]
 	tracker atomic.Pointer[external.Tracker]
+	// isRequested makes the next cycle take a snapshot.
+	isRequested atomic.Bool
 
 	// The fields below belong to the running cycle.
 	external.Source
@@ -100,7 +104,7 @@ func newRunner(c Config, log *slog.Logger) *runner {
 		},
 		Settings: engine.Settings{
 			Policy: c.Policy, Namespace: Namespace, Created: time.Now(), IsStateless: true, Store: c.Location,
-			RestoreCommand: func(changes.LastState) string { return listCommand },
+			SnapshotCommand: snapshotCommand, RestoreCommand: func(changes.LastState) string { return listCommand },
 		},
 		Source: r, Host: r, Listener: r, Status: &engine.Status{}, Saved: &engine.Status{},
 	}
@@ -110,11 +114,14 @@ func newRunner(c Config, log *slog.Logger) *runner {
 // Run backs up until ctx ends, and outlasts every failure. It returns an error if the last changes cannot be uploaded.
 func Run(ctx context.Context, c Config) error {
 	r := newRunner(c, newLogger(c.Log, engine.Retrying))
+	requests := make(chan os.Signal, 1)
+	notifyOfRequests(requests)
+	defer signal.Stop(requests)
 	r.log.Info("starting the backup", "name", c.Name, "endpoints", c.Endpoints, "store", c.Location, "version", c.Version)
 	c.Metrics.ObserveConditions(nil) // The first snapshot may take longer than the alert for a missing command waits.
-	var tracking sync.WaitGroup
-	defer tracking.Wait()
-	tracking.Go(func() { r.track(ctx) })
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { r.watchForNews(ctx, requests) })
 	context.AfterFunc(ctx, r.cycles.ShutDown)
 	for ctx.Err() == nil {
 		r.RequestCycle(r.runCycle(ctx))
@@ -130,8 +137,7 @@ func RunOnce(ctx context.Context, c Config) error {
 	r := newRunner(c, newLogger(c.Log, ""))
 	defer r.cycles.ShutDown()
 	defer r.engine.Close()
-	request := time.Now().UTC().Format(time.RFC3339Nano)
-	r.input.Settings.Request = request
+	r.isRequested.Store(true)
 	wait := r.runCycle(ctx)
 	for r.outcome.AwaitsFreeName && pause.For(ctx, wait) == nil {
 		wait = r.runCycle(ctx)
@@ -143,7 +149,7 @@ func RunOnce(ctx context.Context, c Config) error {
 	switch status := r.input.Status; {
 	case ctx.Err() != nil:
 		return errors.New("interrupted")
-	case status.ObservedBackupRequest != request:
+	case status.ObservedBackupRequest == "":
 		return errors.New("no snapshot was taken")
 	case r.outcome.Problem != nil || meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionRetentionFailed):
 		return errors.New("the snapshot was taken and verified, but the pruning has failed")
@@ -155,6 +161,9 @@ func RunOnce(ctx context.Context, c Config) error {
 func (r *runner) runCycle(ctx context.Context) time.Duration {
 	if !r.hasHistory { // The engine looks for a predecessor's segments only in the first cycle of a generation.
 		r.input.Settings.Generation++
+	}
+	if r.isRequested.Swap(false) {
+		r.input.Settings.Request = time.Now().UTC().Format(time.RFC3339Nano)
 	}
 	r.saveStatus() // The recording has advanced since the last cycle.
 	limited, cancel := progress.WithTimeout(ctx, cycleTimeout)
@@ -169,11 +178,19 @@ func (r *runner) runCycle(ctx context.Context) time.Duration {
 	return engine.ProblemRetry
 }
 
-// track follows the members between cycles, which are rare because each one lists the store.
-func (r *runner) track(ctx context.Context) {
-	for pause.For(ctx, external.TrackEvery) == nil {
-		if t := r.tracker.Load(); t != nil && t.Refresh(ctx) {
+// watchForNews follows the members between cycles, which are rare because each one lists the store. It also takes requests.
+func (r *runner) watchForNews(ctx context.Context, requests <-chan os.Signal) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-requests:
+			r.isRequested.Store(true)
 			r.RequestCycle(0)
+		case <-time.After(external.TrackEvery):
+			if t := r.tracker.Load(); t != nil && t.Refresh(ctx) {
+				r.RequestCycle(0)
+			}
 		}
 	}
 }
