@@ -114,7 +114,8 @@ groups:
     annotations:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} is failing.
       runbook: Check the backup's Ready condition, fix the cluster, the object store or the Secret that it names, and run quorate backup now.
-      command: &backup kubectl describe {{ with $labels.etcdbackup }}etcdbackup {{ . }}{{ end }}{{ with $labels.talosetcdbackup }}talosetcdbackup {{ . }}{{ end }}{{ with $labels.externaletcdbackup }}externaletcdbackup {{ . }}{{ end }} -n {{ $labels.namespace }}
+      command: &backup >-
+        {{ if eq $labels.namespace "backup.run" }}journalctl --unit quorate-backup{{ else }}kubectl describe {{ with $labels.etcdbackup }}etcdbackup {{ . }}{{ end }}{{ with $labels.talosetcdbackup }}talosetcdbackup {{ . }}{{ end }}{{ with $labels.externaletcdbackup }}externaletcdbackup {{ . }}{{ end }} -n {{ $labels.namespace }}{{ end }}
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#backups-fail
   - alert: QuorateBackupLate
     expr: time() - max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_due_timestamp_seconds or quorate_talosetcdbackup_due_timestamp_seconds or quorate_externaletcdbackup_due_timestamp_seconds) > 3600
@@ -198,6 +199,26 @@ groups:
       runbook: The backup's events name the snapshots. Check the bucket's lifecycle rules and its access log, and run quorate backup now.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/backup-stores.md#encryption-and-signatures
+  - alert: QuorateConcurrentHistory
+    expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) ({__name__=~"quorate_.*backup_concurrent_history"}) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Another cluster writes into the prefix of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }}.
+      runbook: The backup's ConcurrentHistory condition names a snapshot of that cluster, which may be a restored copy. Stop the copy's backup.
+      command: *backup
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/inspect.md#concurrent-histories
+  - alert: QuorateBackupCommandDown
+    expr: >-
+      max by (namespace, externaletcdbackup) (last_over_time(quorate_externaletcdbackup_failing{namespace="backup.run"}[1d]))
+      unless max by (namespace, externaletcdbackup) (quorate_externaletcdbackup_failing)
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Prometheus no longer scrapes the command that runs backup {{ $labels.externaletcdbackup }}.
+      runbook: Check the node, and the log of its unit or static pod. The alert ends after a day, even if the command is still down.
+      command: *backup
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup-command.md#metrics-and-alerts
   - alert: QuorateExternalCertificateExpiring
     expr: max by (namespace, externaletcdbackup) (quorate_externaletcdbackup_certificate_expiring) == 1
     for: 15m
@@ -261,6 +282,15 @@ groups:
       runbook: Do not reboot a control plane node. Check the WrongVoters condition of the TalosMachines, which says how to replace the member.
       command: *talos
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/talos/troubleshooting.md#a-member-has-the-wrong-voters
+  - alert: QuorateNoLeader
+    expr: max by (namespace) (quorate_manager_leader) == 0
+    for: 3m
+    labels: {severity: critical}
+    annotations:
+      summary: No Quorate manager holds the leader lease, so its backups and repairs have stopped, and their alerts cannot fire.
+      runbook: Check that the Kubernetes API works and that the manager pods can reach it. Their logs say why the controllers have stopped.
+      command: quorate doctor
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/monitoring.md#while-the-kubernetes-api-is-down
   - alert: QuorateSlowDisk
     expr: histogram_quantile(0.99, sum by (namespace, etcd, pod, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{etcd!=""}[5m]))) > 0.25
     for: 10m

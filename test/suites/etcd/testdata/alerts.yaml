@@ -151,3 +151,21 @@ tests:
     eval_time: 150m
     exp_samples: [{labels: '{}', value: 3}]
   - {expr: 'ALERTS{namespace="restarts"}', eval_time: 185m, exp_samples: []}
+# A failover is quiet, and an outage of the API is not. One of two commands stops, and the other finds a copy.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_manager_leader{namespace="quorate-system", pod="a"}', values: 1 1 0x30}
+  - {series: 'quorate_manager_leader{namespace="quorate-system", pod="b"}', values: 0 0 0 1x6 0x9 1x10}
+  - {series: 'quorate_externaletcdbackup_failing{namespace="backup.run", externaletcdbackup="node-1"}', values: 0x9 stale _x9 0x10}
+  - {series: 'quorate_externaletcdbackup_failing{namespace="backup.run", externaletcdbackup="node-2"}', values: 0x30}
+  - {series: 'quorate_externaletcdbackup_failing{namespace="ops", externaletcdbackup="deleted"}', values: 0x9 stale}
+  - {series: 'quorate_externaletcdbackup_concurrent_history{namespace="backup.run", externaletcdbackup="node-2"}', values: 0x9 1x9 0x10}
+  promql_expr_test:
+  - {expr: 'ALERTS{namespace!=""}', eval_time: 9m, exp_samples: []}
+  - expr: count by (alertname) (ALERTS{alertstate="firing", namespace!=""})
+    eval_time: 15m
+    exp_samples:
+    - {labels: '{alertname="QuorateNoLeader"}', value: 1}
+    - {labels: '{alertname="QuorateBackupCommandDown"}', value: 1}
+    - {labels: '{alertname="QuorateConcurrentHistory"}', value: 1}
+  - {expr: 'ALERTS{namespace!=""}', eval_time: 25m, exp_samples: []}
