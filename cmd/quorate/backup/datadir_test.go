@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/snapshot/sample"
@@ -85,6 +88,16 @@ func TestRefusedDataDirLeavesNothing(t *testing.T) {
 	if left, _ := filepath.Glob("*"); len(left) != 3 {
 		t.Errorf("files are left: %v", left)
 	}
+}
+
+func TestKeysBesideADamagedValueCanBeRead(t *testing.T) {
+	w := newReadWorld(t, nil)
+	plain := sample.After(t, func(kv mvcc.KV) {
+		kv.Put([]byte("/large"), bytes.Repeat([]byte("good"), 1<<19), 0) // The file is copied in several pieces.
+		kv.Put([]byte("/small"), []byte("intact"), 0)
+	})
+	check(t, os.WriteFile("a.db", bytes.Replace(plain, []byte("good"), []byte("evil"), 1), 0o400))
+	w.gives(0, "intact", wrongChecksumWarning+"\n", "get", "/small", "--file", "a.db", "--skip-hash-check")
 }
 
 func TestWrongChecksumIsAcceptedOnRequest(t *testing.T) {
