@@ -4,69 +4,65 @@ package realnodes
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"filippo.io/age"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/manual"
 	"github.com/quorate/quorate/test/harness/realnode"
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
-// backupPage follows docs/control-plane-backup.md in one working directory.
+// backupPage follows docs/control-plane-backup.md and docs/control-plane-restore.md in one working directory.
 type backupPage struct {
 	*testing.T
-	create, check, export, save, replace pageSection
+	backup, restore manual.Page
 	// environment precedes each command, and local turns the page's paths and addresses into this cluster's.
 	environment string
 	local       *strings.Replacer
 }
 
-// followBackupPage creates the backup. The identity comes from age's library instead of age-keygen.
+// followBackupPage creates the ExternalEtcdBackup.
 func followBackupPage(t *testing.T) backupPage {
-	sections := readSections(t, "control-plane-backup.md")
-	// The last two sections are for a surviving member of several, and for RKE2.
-	if len(sections) != 7 {
-		t.Fatalf("the page has commands in %d sections, but the test knows 7", len(sections))
-	}
-	etcd, dir := shared.ControlPlaneEtcd(), t.TempDir()
-	programs, err := shared.EtcdPrograms(t.Context(), "3.7")
+	backup, err := manual.Read(shared.Root(), "docs/control-plane-backup.md")
 	must(t, err)
-	identity, err := age.GenerateX25519Identity()
+	restore, err := manual.Read(shared.Root(), "docs/control-plane-restore.md")
 	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, "identity.txt"), []byte(identity.String()+"\n"), 0o600))
+	etcd := shared.ControlPlaneEtcd()
 	p := backupPage{
-		T: t, create: sections[0], check: sections[1], export: sections[2], save: sections[3], replace: sections[4],
-		environment: fmt.Sprintf("set -e; cd %s; export PATH=%s:$PATH AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n", dir, programs, s3.AccessKeyID, s3.SecretAccessKey),
+		T: t, backup: backup, restore: restore,
+		environment: fmt.Sprintf("set -e; cd %s; export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s\n",
+			t.TempDir(), s3.AccessKeyID, s3.SecretAccessKey),
 		local: strings.NewReplacer("/etc/kubernetes/pki", etcd.PKI, "/var/lib/etcd", etcd.DataDir, "https://192.0.2.10:2379", etcd.ClientURL,
 			"https://s3.example.com", "http://"+kubectl(t, "get", "pod/store", "-o", "jsonpath={.status.podIP}")+":7070"),
 	}
 	t.Cleanup(func() {
 		kubectlLater(t, "-n", "kube-system", "delete", "--ignore-not-found", "externaletcdbackup/control-plane", "secret/backup", "secret/etcd-client")
 	})
-	p.run(p.create, "age-keygen -o identity.txt", "")
-	kubectlInput(t, p.local.Replace(p.create.yaml), "apply", "-f", "-")
-	p.run(p.check)
+	p.run(backup, "create-the-backup")
+	resource, err := backup.Example("create-the-backup", "yaml")
+	must(t, err)
+	kubectlInput(t, p.local.Replace(resource), "apply", "-f", "-")
+	p.run(backup, "check-the-backup")
 	return p
 }
 
 // run runs a section's commands, with pairs of old and new text.
-func (p backupPage) run(section pageSection, changes ...string) string {
+func (p backupPage) run(page manual.Page, section string, changes ...string) string {
 	p.Helper()
-	return typeLine(p.T, p.environment+p.local.Replace(strings.NewReplacer(changes...).Replace(strings.Join(section.commands, "\n"))))
+	commands, err := page.Example(section, "sh", changes...)
+	must(p.T, err)
+	return typeLine(p.T, p.environment+p.local.Replace(commands))
 }
 
 // awaitRecorded waits until the newest range reaches a time.
@@ -90,17 +86,27 @@ func (p backupPage) recordedTime() string {
 	return at.Format(time.RFC3339)
 }
 
-// prepareData writes the snapshot file, and runs the printed etcdutl command.
+// save writes etcd.db from the bucket, and returns the printed command that writes the data directory.
+func (p backupPage) save(target string) string {
+	p.Helper()
+	printed := p.run(p.restore, "1-write-the-snapshot-file", "--latest", target+" -o json",
+		"/mnt/backup/etcd", "s3://backups/prod-eu-1/control-plane --s3-endpoint https://s3.example.com")
+	var saved struct {
+		Commands [1]struct{ DataDirCommand string }
+	}
+	must(p.T, json.Unmarshal([]byte(printed), &saved))
+	return saved.Commands[0].DataDirCommand
+}
+
 func (p backupPage) prepareData(target string) {
 	p.Helper()
-	printed := p.run(p.save, "--latest", target)
-	typeLine(p.T, p.environment+printed+"\nrm etcd.db")
+	typeLine(p.T, p.environment+p.save(target)+"\nrm etcd.db")
 }
 
 // startWithPreparedData starts a stopped control plane, and returns once the recording has continued.
 func (p backupPage) startWithPreparedData() {
 	t, began := p.T, time.Now()
-	p.run(p.replace)
+	p.run(p.restore, "4-replace-the-data")
 	must(t, shared.StartControlPlane(t.Context()))
 	back := time.Now()
 	if b := p.awaitRecorded(back); !meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionClusterReplaced) {
@@ -182,20 +188,9 @@ func (e *hostedEtcd) followAdvice(t *testing.T) {
 	}
 }
 
-// countInShop counts up in a ConfigMap for a time, and returns when each number was acknowledged.
-func countInShop(t *testing.T, duration time.Duration) (acknowledged []time.Time) {
-	stock := &corev1.ConfigMap{}
-	stock.Namespace, stock.Name = "shop", "stock"
-	wait.UntilWithContext(within(t, duration), func(context.Context) {
-		patch := fmt.Appendf(nil, `{"data":{"count":"%d"}}`, len(acknowledged))
-		must(t, shared.Client.Patch(within(t, time.Minute), stock, client.RawPatch(types.MergePatchType, patch)))
-		acknowledged = append(acknowledged, time.Now())
-	}, 200*time.Millisecond)
-	return acknowledged
-}
-
 // Quorate backs up the control plane that it runs in. That is restored twice: to its latest state, and then
-// to a time in its first history, before its Etcds were scaled out and restored.
+// to a time in its first history, before its Etcds were scaled out and restored. The control plane only imitates kubeadm's.
+// The suite kubeadm has the real one, and checks how many writes a restore loses.
 func TestBackUpAControlPlane(t *testing.T) {
 	const exampleTime = "2030-01-02T15:04:05Z"
 	installed(t)
@@ -233,7 +228,8 @@ func TestBackUpAControlPlane(t *testing.T) {
 		kubectl(t, "scale", "etcd/"+e.Name, fmt.Sprint("--replicas=", e.laterSize))
 	}
 	kubectl(t, "delete", "namespace", "shop")
-	page.run(page.export, exampleTime, firstHistory)
+	page.run(page.backup, "get-a-namespace-back", exampleTime, firstHistory,
+		"--store /mnt/backup/etcd --identity identity.txt", "control-plane -n kube-system")
 	if got := readShop(); got != shop {
 		t.Errorf("the exported namespace has %s, want %s", got, shop)
 	}
@@ -242,23 +238,15 @@ func TestBackUpAControlPlane(t *testing.T) {
 		e.record(t)
 	}
 
-	// An upload has just ended, so the disaster comes shortly before the second next one.
-	interval := page.awaitRecorded(time.Now()).Spec.Continuous.Interval.Duration
-	acknowledged := countInShop(t, 2*interval-5*time.Second)
-	// A manager that survives would upload the last changes. The second restore has one, with its outdated cache.
+	page.recordedTime()
+	// The first restore has a new manager. In the second one, the manager survives with its outdated cache.
 	for _, pod := range pods(t, "quorate-system", client.MatchingLabels{"app.kubernetes.io/component": "manager"}) {
 		must(t, shared.KillProcess(t.Context(), pod.Spec.NodeName, pod.Status.ContainerStatuses[0].ContainerID))
 	}
 	must(t, shared.StopControlPlane(t.Context()))
-	must(t, os.RemoveAll(shared.ControlPlaneEtcd().DataDir))
+	must(t, os.RemoveAll(filepath.Join(shared.ControlPlaneEtcd().DataDir, "member")))
 	page.prepareData("--latest")
 	page.startWithPreparedData()
-	count, err := strconv.Atoi(kubectl(t, "-n", "shop", "get", "configmap/stock", "-o", "jsonpath={.data.count}"))
-	must(t, err)
-	lost := acknowledged[len(acknowledged)-1].Sub(acknowledged[count])
-	if t.Logf("the writes of the last %.1f s are lost, at an interval of %s", lost.Seconds(), interval); lost > interval+5*time.Second {
-		t.Error("too many writes are lost")
-	}
 	for _, e := range etcds { // These objects are as new as their volumes, so nothing is held.
 		e.identify(t)
 	}
@@ -274,7 +262,7 @@ func TestBackUpAControlPlane(t *testing.T) {
 	if got := readShop(); got != shop {
 		t.Errorf("the restored namespace has %s, want %s", got, shop)
 	}
-	page.run(page.save, "--latest", "--time "+secondHistory)
+	page.save("--time " + secondHistory)
 	if got := typeLine(t, page.environment+"quorate backup export --file etcd.db --from-namespace shop"); !strings.Contains(got, "name: second-history") {
 		t.Error("the second history lacks its ConfigMap")
 	}
