@@ -29,14 +29,14 @@ type Profile struct {
 	Credentials              aws.CredentialsProvider
 }
 
-// LoadProfile fills the empty fields from the variables and files of the AWS CLI. It makes no request: the credentials
-// are fetched when they are first needed, and again before they expire.
+// LoadProfile fills the empty fields from the variables and files of the AWS CLI, unless the environment has keys.
+// It makes no request: the credentials are fetched when they are first needed, and again before they expire.
 func LoadProfile(p Profile) (Profile, error) {
 	id, secret := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
 	if (id == "") != (secret == "") { // The SDK would go on to another identity.
 		return p, errors.New("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither")
 	}
-	if id != "" && p.Endpoint != "" { // The region or the CA of an unrelated profile would break a command that is complete.
+	if id != "" { // An unrelated profile could break the command, or send it to another store.
 		p.Region = cmp.Or(p.Region, v1alpha1.DefaultRegion)
 		p.Credentials = credentials.NewStaticCredentialsProvider(id, secret, os.Getenv("AWS_SESSION_TOKEN"))
 		return p, nil
@@ -87,9 +87,6 @@ func checkEncoding(path string) error {
 	}
 	if bytes.HasPrefix(text, []byte("\ufeff")) || bytes.ContainsRune(text, 0) {
 		return fmt.Errorf("%s is UTF-16 or begins with a byte order mark; save it as plain UTF-8", path)
-	}
-	if bytes.ContainsRune(text, '\r') && !bytes.ContainsRune(text, '\n') {
-		return fmt.Errorf("%s ends its lines with CR alone; save it with LF or CRLF", path)
 	}
 	return nil
 }

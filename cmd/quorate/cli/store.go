@@ -35,10 +35,11 @@ type StoreFlags struct {
 
 // AddFlags defines the flags. note ends the description of --store.
 func (f *StoreFlags) AddFlags(flags *pflag.FlagSet, note string) {
+	const orConfigured = ", or without AWS_ACCESS_KEY_ID to that of the AWS configuration."
 	flags.StringVar(&f.Location, "store", "", "Location of the backups: s3://bucket/prefix, azure://container/prefix or a local directory. "+note)
-	flags.StringVar(&f.Endpoint, "s3-endpoint", "", "URL of the object store. Defaults to that of the AWS configuration, or else to AWS S3.")
+	flags.StringVar(&f.Endpoint, "s3-endpoint", "", "URL of the object store. Defaults to AWS S3"+orConfigured)
 	flags.BoolVar(&f.HostStyle, "s3-host-style", false, "Use virtual-hosted-style URLs with --s3-endpoint instead of path-style URLs.")
-	flags.StringVar(&f.Region, "s3-region", "", "Region of the object store. Defaults to that of the AWS configuration, or else to us-east-1.")
+	flags.StringVar(&f.Region, "s3-region", "", "Region of the object store. Defaults to us-east-1"+orConfigured)
 	flags.StringVar(&f.CA, "s3-ca", "", "Path to the CA bundle of the object store. Defaults to the system's trusted CAs.")
 	flags.StringVar(&f.AzureEndpoint, "azure-endpoint", "", "URL of the Azure storage account, such as https://ACCOUNT.blob.core.windows.net. Required for an Azure store.")
 	flags.StringVar(&f.AzureCA, "azure-ca", "", "Path to the CA bundle of --azure-endpoint. Defaults to the system's trusted CAs.")

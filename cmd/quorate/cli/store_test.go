@@ -67,7 +67,9 @@ func TestStoreCredentials(t *testing.T) {
 	for name, c := range map[string]struct{ flags, env, keys, config, want string }{
 		"the default profile":    {"", "", keys, config, "file in eu-1"},
 		"a named profile":        {"", "AWS_PROFILE=other", keys, config, "other in us-east-1"},
-		"variables before files": {"", variables + " AWS_DEFAULT_REGION=eu-2", keys, config, "variable in eu-2"},
+		"variables before files": {"", "AWS_DEFAULT_REGION=eu-2", keys, config, "file in eu-2"},
+		"keys and a profile":     {"", variables + " AWS_ENDPOINT_URL=$URL", keys, config, "would go to AWS in us-east-1"},
+		"keys and a broken file": {"", variables + " AWS_PROFILE=gone", keys, "\ufeff", "would go to AWS in us-east-1"},
 		"flags before variables": {endpoint + " --s3-region=us-east-1", "AWS_ENDPOINT_URL=$NAME", keys, config, "file in us-east-1"},
 		"a complete command":     {endpoint, variables + " AWS_PROFILE=gone AWS_REGION=eu-2", keys, config, "variable in us-east-1"},
 		"a process":              {endpoint, "", "", process + "}'", "process in"},
@@ -79,7 +81,7 @@ func TestStoreCredentials(t *testing.T) {
 		"half of the variables": {endpoint, "AWS_ACCESS_KEY_ID=variable", keys, "", "or neither"},
 		"an unknown profile":    {endpoint, "AWS_PROFILE=gone", keys, "", "gone"},
 		"a byte order mark":     {endpoint, "", keys, "\ufeff" + config, "save it as plain UTF-8"},
-		"carriage returns":      {endpoint, "", strings.ReplaceAll(keys, "\n", "\r"), "", "CR alone"},
+		"disabled metadata":     {endpoint, "AWS_EC2_METADATA_DISABLED=true AWS_EC2_METADATA_SERVICE_ENDPOINT=$URL", "", "", "has no role"},
 		"a broken process":      {endpoint, "", "", process + "'", "not the expected JSON"},
 
 		"a remote web identity":   {endpoint, web + "$NAME", "", "", refused},
@@ -120,8 +122,8 @@ func listStore(t *testing.T, args string) error {
 	if err != nil {
 		return err
 	}
-	if f.Settings().Endpoint == "" {
-		t.Fatal("the request would go to AWS")
+	if at := f.Settings(); at.Endpoint == "" {
+		return fmt.Errorf("the request would go to AWS in %s", at.Region)
 	}
 	for _, err = range opened.List(t.Context(), "") {
 		if err != nil {
