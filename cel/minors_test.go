@@ -20,6 +20,12 @@ func TestCheckMinorsAcceptsPortableRules(t *testing.T) {
 	}
 }
 
+func TestCheckMinorsAcceptsSemver(t *testing.T) {
+	if err := checkWidgets(t, widgetRule("semver", "spec", "isSemver('1.2.3')")); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestCheckMinorsFindsNewerFunctions: sortBy came with 1.34, and this version's
 // server would run it.
 func TestCheckMinorsFindsNewerFunctions(t *testing.T) {
@@ -32,9 +38,6 @@ func TestCheckMinorsFindsNewerFunctions(t *testing.T) {
 		}
 	}
 	wantText(t, strings.Join(got, "\n"), lines(
-		"layer crd, compatibility version 1.32: rule in-crd: compilation failed: ERROR: <input>:1:18: undeclared reference to 'sortBy' (in container '')",
-		"layer vap, compatibility version 1.32: rule in-crd: compilation failed: ERROR: <input>:2:28: undeclared reference to 'sortBy' (in container '')",
-		"layer vap, compatibility version 1.32: rule in-policy: compilation failed: ERROR: <input>:2:28: undeclared reference to 'sortBy' (in container '')",
 		"layer crd, compatibility version 1.33: rule in-crd: compilation failed: ERROR: <input>:1:18: undeclared reference to 'sortBy' (in container '')",
 		"layer vap, compatibility version 1.33: rule in-crd: compilation failed: ERROR: <input>:2:28: undeclared reference to 'sortBy' (in container '')",
 		"layer vap, compatibility version 1.33: rule in-policy: compilation failed: ERROR: <input>:2:28: undeclared reference to 'sortBy' (in container '')"))
@@ -55,7 +58,7 @@ func TestCheckMinorsFindsEachLayersErrors(t *testing.T) {
 		{asks, "layer vap, compatibility version 1.%d: rule asks: messageExpression: compilation failed: ERROR: <input>:1:1: undeclared reference to 'authorizer' (in container '')"},
 	} {
 		got := errorText(checkWidgets(t, c.rule))
-		for _, minor := range []string{"32", "33", "34", "35", "36", "37"} {
+		for _, minor := range []string{"33", "34", "35", "36", "37"} {
 			if want := strings.Replace(c.want, "%d", minor, 1); !strings.Contains(got, want) {
 				t.Errorf("%s is not in %s", want, got)
 			}
@@ -88,7 +91,7 @@ func TestCheckMinorsHoldsTheCostLimits(t *testing.T) {
 	pairs := "self.parts.all(a, self.parts.all(b, self.parts.all(c, self.parts.all(d, a.name != b.name || c.name != d.name))))"
 	got := errorText(checkWidgets(t, widgetRule("costly", "spec", pairs)))
 	for _, want := range []string{
-		"layer crd, compatibility version 1.32: rule costly: estimated cost of its expression is ",
+		"layer crd, compatibility version 1.33: rule costly: estimated cost of its expression is ",
 		", limit is 10000000 (exceeded by a factor of 6.63 in Kubernetes 1.37); simplify it, or lower maxItems and maxLength of the fields that it reads",
 		"validate CRD widgets.example.com: spec.validation.openAPIV3Schema.properties[spec].x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget",
 	} {
@@ -102,7 +105,7 @@ func TestCheckMinorsHoldsTheCostLimits(t *testing.T) {
 		rules = append(rules, widgetRule(strings.Repeat("x", n+1), "spec", pairs))
 	}
 	got = errorText(checkWidgets(t, rules...))
-	want := "layer crd, compatibility version 1.32: all rules of widgets.example.com: estimated cost "
+	want := "layer crd, compatibility version 1.33: all rules of widgets.example.com: estimated cost "
 	if !strings.Contains(got, want) || strings.Contains(got, "rule x: estimated cost") {
 		t.Errorf("%q is not in %s", want, got)
 	}
@@ -127,7 +130,7 @@ func TestCheckMinorsCountsItems(t *testing.T) {
 			}
 		})
 		got := errorText(CheckMinors(widgetRules(), []*apiextensionsv1.CustomResourceDefinition{crd}))
-		want := "layer crd, compatibility version 1.32: rule \"" + c.rule + "\": estimated cost of its expression is "
+		want := "layer crd, compatibility version 1.33: rule \"" + c.rule + "\": estimated cost of its expression is "
 		if !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s", name, got)
 		}

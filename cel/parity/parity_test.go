@@ -147,6 +147,8 @@ func TestProductRulesCompileForEachMinor(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
+	defer func(minors []int) { cel.SupportedMinors = minors }(cel.SupportedMinors)
+	cel.SupportedMinors = cel.OperatorMinors()
 	if err := cel.CheckMinors(product(t)); err != nil {
 		t.Error(err)
 	}

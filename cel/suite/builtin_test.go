@@ -2,6 +2,7 @@ package suite
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -94,5 +95,14 @@ func TestMistakesWithBuiltInKinds(t *testing.T) {
 		if got := fmt.Sprint(runBuiltInFolder(t, c.before, c.after).Problems); !strings.Contains(got, c.want) {
 			t.Errorf("with %q: got %s, want %s", c.after, got, c.want)
 		}
+	}
+}
+
+// Kubernetes 1.33 has this version off by default, and 1.34 has removed it.
+func TestBetaPoliciesAreNotServed(t *testing.T) {
+	if !slices.ContainsFunc(knownBuiltIns(), func(k *kind) bool {
+		return k.apiVersion == "admissionregistration.k8s.io/v1beta1" && k.name == "ValidatingAdmissionPolicy" && !k.served
+	}) {
+		t.Error("ValidatingAdmissionPolicy v1beta1 is not known as removed")
 	}
 }

@@ -165,7 +165,7 @@ func thisVersion(ctx context.Context, names doctor.Names) (doctor.Expected, doct
 	}
 	probe, err := newProbe(ctx, engine, crds, names)
 	return doctor.Expected{Group: catalogue.Group, CRDs: crds, Policies: policies, Bindings: bindings,
-		Handles: handles, Condition: condition, Minors: cel.SupportedMinors}, probe, err
+		Handles: handles, Condition: condition, Minors: cel.OperatorMinors()}, probe, err
 }
 
 // newProbe makes an Etcd of an even size, which the webhook allows with a warning.

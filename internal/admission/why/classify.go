@@ -8,7 +8,7 @@ import (
 )
 
 // The API server names a refusing layer in the text of its answer alone. Each
-// pattern is the text of Kubernetes 1.34 to 1.37.
+// pattern is the text of Kubernetes 1.33 to 1.37.
 var (
 	webhookDenied = regexp.MustCompile(`^admission webhook "([^"]+)" denied the request(?:: | )(.*)$`)
 	webhookNoDry  = regexp.MustCompile(`^admission webhook "([^"]+)" (does not support dry run)$`)
