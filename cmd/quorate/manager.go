@@ -95,7 +95,8 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.StringVar(&o.RestoreHTTPSProxy, "restore-https-proxy", "",
 		"Proxy through which the pods that restore an Etcd reach https stores. The users of the Etcd's namespace can read this URL.")
 	flags.StringVar(&o.RestoreHTTPProxy, "restore-http-proxy", "", "The same as --restore-https-proxy, for http stores.")
-	flags.StringVar(&o.RestoreNoProxy, "restore-no-proxy", "", "Stores that the pods of a restore reach directly, in the format of NO_PROXY.")
+	flags.StringVar(&o.RestoreNoProxy, "restore-no-proxy", "", "Stores that the pods of a restore reach directly, in the format of NO_PROXY. "+
+		"If this flag and both proxies are empty, RestoreReady is checked with the manager's own proxy settings.")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
 	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll), "What this process runs: all, controllers, webhook or external-backups. A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA. external-backups serves only ExternalEtcdBackups, and needs no webhook.")
 	flags.StringSliceVar(&o.WatchNamespaces, "watch-namespaces", nil, "Namespaces whose objects the controllers reconcile. Defaults to all namespaces.")

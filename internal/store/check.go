@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,8 +14,8 @@ import (
 // Checker lets a backup find out early whether a restore could use its store.
 type Checker interface {
 	// CheckLink signs a link as a restore does, and opens it. It writes nothing, and passes if the store
-	// responds that the object does not exist. A transient failure is ErrUnreachable, unless the link takes
-	// another route than the store's own requests. Cause returns the remedy. No error contains the link.
+	// responds that the object does not exist. A transient failure is ErrUnreachable. A failed connection is ErrRefused
+	// if RouteLinks gives the link a route of its own. Cause returns the remedy. No error contains the link.
 	CheckLink(ctx context.Context, name string) error
 	// Fingerprint is a hash of the location, the encryption settings and the Secret's credentials, with
 	// 32 characters. It stays the same when temporary credentials are renewed.
@@ -45,18 +46,27 @@ func checkLink(ctx context.Context, s Store, name, remedy string) error {
 	if err != nil {
 		return err
 	}
-	body, err := link.open(ctx, link.ownRoute) // A restore's pods lack this process's environment.
-	routeRemedy := link.routeRemedy()
+	through, routeRemedy := environmentRoute(), ""
+	if linkRoute.Load() != nil {
+		through, routeRemedy = link.ownRoute, link.routeRemedy()
+	}
+	body, err := link.open(ctx, through)
 	status, responded := errors.AsType[linkStatus](err)
 	switch {
 	case err == nil:
 		return body.Close()
 	case status == http.StatusNotFound:
 		return nil
+	case routeRemedy != "" && responded && errors.Is(err, ErrUnreachable): // The store or the proxy may have sent the status.
+		return explain(ErrUnreachable, "the response was %w; %s", status, routeRemedy)
 	case routeRemedy != "" && responded:
 		return explain(ErrRefused, "the response was %w; %s; also %s", status, routeRemedy, remedy)
 	case routeRemedy != "":
-		return explained{fmt.Errorf("%w: %s", ErrRefused, err.Error()), "the store cannot be reached; " + routeRemedy}
+		kind := ErrRefused
+		if link.Proxy != "" && Cause(err) == causeTimeout { // Without a proxy, a timeout is what a firewall looks like.
+			kind = ErrUnreachable
+		}
+		return explained{fmt.Errorf("%w: %s", kind, err.Error()), cmp.Or(Cause(err), "the store cannot be reached") + "; " + routeRemedy}
 	case !responded:
 		return fmt.Errorf("open a signed link: %w", err)
 	case errors.Is(err, ErrUnreachable):

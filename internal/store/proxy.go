@@ -22,9 +22,20 @@ var linkRoute atomic.Pointer[route]
 
 // RouteLinks sets the proxies of the links that this process signs. The arguments mean the same as HTTP_PROXY, HTTPS_PROXY
 // and NO_PROXY. A link never gets a proxy from the environment, because tenants can read links.
+// If all arguments are empty, the route of a restore's pods is unknown, and CheckLink takes that of this process.
 func RouteLinks(httpProxy, httpsProxy, noProxy string) {
 	config := httpproxy.Config{HTTPProxy: httpProxy, HTTPSProxy: httpsProxy, NoProxy: noProxy}
+	if config == (httpproxy.Config{}) {
+		linkRoute.Store(nil)
+		return
+	}
 	linkRoute.Store(new(route(config.ProxyFunc())))
+}
+
+// IsLinkRouteAssumed reports whether CheckLink uses proxy settings that a restore's pods may lack.
+func IsLinkRouteAssumed() bool {
+	own := httpproxy.FromEnvironment()
+	return linkRoute.Load() == nil && (own.HTTPProxy != "" || own.HTTPSProxy != "")
 }
 
 // CheckLinkProxy returns an error if a proxy is unfit for RouteLinks. No error contains the proxy's URL.

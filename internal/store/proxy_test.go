@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,10 +34,10 @@ func TestLinksBehindAProxy(t *testing.T) {
 	defer linkRoute.Store(nil)
 
 	for _, row := range []struct{ name, proxy, noProxy, cause string }{
-		{"only the manager has a proxy", "", "", "the manager uses a proxy and those pods have none"},
+		{"only the manager has a proxy", "", "*", "the manager uses a proxy and those pods have none"},
 		{"the pods have an account", account("pods:public"), "", ""},
 		{"the pods have no account", proxy.URL, "", "HTTP status 407; those pods use a proxy of their own"},
-		{"the store is exempt", account("pods:public"), "0.0.0.0", "those pods have none"},
+		{"the store is exempt", account("pods:public"), "0.0.0.0", causeConnection + "; the manager uses a proxy"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			setProxyEnvironment(t, account("manager:hunter2"))
@@ -68,6 +69,41 @@ func TestLinksBehindAProxy(t *testing.T) {
 				t.Errorf("opening the link in a pod returns %v", err)
 			}
 		})
+	}
+}
+
+func TestWorkingRouteIsNotRefused(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !r.URL.IsAbs(): // The request has bypassed the proxy.
+			panic(http.ErrAbortHandler)
+		case r.URL.Path == "/backups/busy":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case r.URL.Path == "/backups/slow":
+			<-r.Context().Done()
+		}
+	}))
+	defer proxy.Close()
+	defer linkRoute.Store(nil)
+	setProxyEnvironment(t, proxy.URL)
+	endpoint := strings.Replace(proxy.URL, "127.0.0.1", "0.0.0.0", 1)
+	s, err := New(Options{Endpoint: endpoint, Bucket: "backups", AccessKeyID: "id", SecretAccessKey: "key"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	RouteLinks("", "", "")
+	if err := s.(Checker).CheckLink(t.Context(), "a"); err != nil {
+		t.Errorf("with a proxy that the platform adds to every pod: %v", err)
+	}
+
+	RouteLinks("http://pods:public@"+proxy.Listener.Addr().String(), "", "")
+	for name, timeout := range map[string]time.Duration{"busy": time.Minute, "slow": 50 * time.Millisecond} {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		if err := s.(Checker).CheckLink(ctx, name); !errors.Is(err, ErrUnreachable) || !strings.Contains(Cause(err), "restorePods") {
+			t.Errorf("a %s store gives %v, with the cause %q", name, err, Cause(err))
+		}
+		cancel()
 	}
 }
 

@@ -167,7 +167,12 @@ func judgeProbe(err error) metav1.Condition {
 func judgeLink(err error) metav1.Condition {
 	switch {
 	case err == nil:
-		return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonStoreChecked, Message: "The store accepts the signed links that a restore needs."}
+		message := "The store accepts the signed links that a restore needs."
+		if store.IsLinkRouteAssumed() {
+			message += " The check used the manager's proxy settings. Unless pods in this namespace can reach the store, " +
+				"set the chart value restorePods (--restore-https-proxy, --restore-http-proxy)."
+		}
+		return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonStoreChecked, Message: message}
 	case engine.IsStoreFailure(err) && !errors.Is(err, store.ErrUnreachable):
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonSignedLinkRefused,
 			Message: "A restore would fail, because its pods download the snapshot with a signed link: " + engine.CauseOf(err)}

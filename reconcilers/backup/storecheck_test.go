@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -98,6 +99,17 @@ func TestSignedLinksAreCheckedRegularly(t *testing.T) {
 		w.remove(w.etcd) // A restoreFrom needs the link too.
 		after(time.Minute, "True ObjectStoreChecked", 0)
 	})
+}
+
+func TestCheckThroughTheManagersProxySaysSo(t *testing.T) {
+	t.Setenv("HTTPS_PROXY", "http://127.0.0.1:3128")
+	defer store.RouteLinks("", "", "")
+	for noProxy, isAssumed := range map[string]bool{"": true, "*": false} {
+		store.RouteLinks("", "", noProxy)
+		if got := judgeLink(nil); got.Status != "True" || strings.Contains(got.Message, "restorePods") != isAssumed {
+			t.Errorf("--restore-no-proxy=%s gives %+v", noProxy, got)
+		}
+	}
 }
 
 func TestRestoreIsNotReadyWithoutAUsableStore(t *testing.T) {

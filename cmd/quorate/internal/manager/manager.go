@@ -81,7 +81,7 @@ type outside struct {
 }
 
 func newReplica(o Options) (*replica, error) {
-	o.Config = kube.Bound(withoutProxy(o.Config)) // Every client of the process is made from this.
+	o.Config = kube.Bound(o.Config) // Every client of the process is made from this.
 	// A client's timeout would also end its watches. Every other call of these clients has a deadline.
 	watching := rest.CopyConfig(o.Config)
 	watching.Timeout = 0

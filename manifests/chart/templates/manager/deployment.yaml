@@ -3,6 +3,11 @@
 {{- fail "webhook.hostNetwork needs webhook.separate=true, because the controllers must not run in the node's network" }}
 {{- end }}
 {{- $scratch := merge (dict) (dig "scratch" (dict) .Values.AsMap) (dict "size" "120Gi" "request" "1Gi") }}
+{{- $extraNames := list }}
+{{- range .Values.extraEnv }}
+{{- $extraNames = append $extraNames (upper .name) }}
+{{- end }}
+{{- $hasProxy := or .Values.http_proxy .Values.https_proxy (has "HTTP_PROXY" $extraNames) (has "HTTPS_PROXY" $extraNames) }}
 {{- $clientCA := ternary .Values.webhook.clientCASecret "" $servesWebhook -}}
 # The controllers. One replica is the leader, and the others stand by.
 apiVersion: apps/v1
@@ -75,6 +80,10 @@ spec:
         - {{ printf "--restore-%s=%s" (replace "_" "-" $name) . | quote }}
         {{- end }}
         {{- end }}
+        {{- if and $hasProxy (not (.Values.restorePods | default dict | values | compact)) }}
+        # The pods of a restore do not get the manager's proxy, so RestoreReady is checked without it.
+        - --restore-no-proxy=*
+        {{- end }}
         {{- with .Values.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -113,11 +122,16 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        {{- range $name := list "http_proxy" "https_proxy" "no_proxy" }}
+        {{- range $name := list "http_proxy" "https_proxy" }}
         {{- with index $.Values $name }}
         - name: {{ upper $name }}
           value: {{ quote . }}
         {{- end }}
+        {{- end }}
+        {{- if and (or $hasProxy .Values.no_proxy) (not (has "NO_PROXY" $extraNames)) }}
+        # A proxy outside the cluster cannot reach the Service kubernetes, whose address the kubelet fills in.
+        - name: NO_PROXY
+          value: {{ list .Values.no_proxy "$(KUBERNETES_SERVICE_HOST)" | compact | join "," | quote }}
         {{- end }}
         {{- with .Values.extraEnv }}
         {{- toYaml . | nindent 8 }}
