@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -111,6 +112,8 @@ func newS3(o Options) (Store, error) {
 	}, func(s *s3.Options) {
 		if o.Endpoint != "" {
 			s.BaseEndpoint, s.UsePathStyle = aws.String(o.Endpoint), !o.HostStyle
+		} else if strings.EqualFold(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"), "true") { // The default endpoint has no IPv6 address.
+			s.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
 		}
 	})
 	objects := *client
