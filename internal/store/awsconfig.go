@@ -14,18 +14,15 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// builtForTests is set with the linker's -X flag in the programs that end-to-end tests run.
-var builtForTests string
-
 var errNotLoopback = errors.New("a test may request credentials only from a loopback address")
 
-// loadAWSConfig is the only way into the SDK's chain of credentials, which ends at the instance metadata. A test
+// loadAWSConfig is the only way into the SDK's chain of credentials, which ends at the instance metadata. A test binary
 // therefore cannot ask for the role of the machine that it runs on, whatever its environment is.
 func loadAWSConfig(ctx context.Context, defaultRegion string, margin time.Duration, options ...func(*config.LoadOptions) error,
 ) (aws.Config, error) {
 	options = append(options, config.WithDefaultRegion(defaultRegion), config.WithLogger(logging.Nop{}),
 		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = margin }))
-	if testing.Testing() || builtForTests != "" {
+	if testing.Testing() {
 		options = append(options, config.WithAPIOptions([]func(*middleware.Stack) error{func(stack *middleware.Stack) error {
 			return stack.Finalize.Add(middleware.FinalizeMiddlewareFunc("RequireLoopback", requireLoopback), middleware.After)
 		}}))

@@ -101,7 +101,10 @@ func (p *performance) run(ctx context.Context, s step) (answer string, code int,
 	words := strings.Fields(s.command)
 	cmd := exec.CommandContext(ctx, p.programs[words[0]], words[1:]...)
 	cmd.Stdin = strings.NewReader(s.input)
-	cmd.Env = []string{"KUBECONFIG=" + p.kubeconfig, "HOME=" + p.home, "PATH=" + os.Getenv("PATH"), "NO_COLOR=1"}
+	cmd.Env = []string{
+		"KUBECONFIG=" + p.kubeconfig, "HOME=" + p.home, "PATH=" + os.Getenv("PATH"), "NO_COLOR=1",
+		"AWS_EC2_METADATA_DISABLED=true",
+	}
 	r, w := io.Pipe()
 	cmd.Stdout, cmd.Stderr = w, w
 	var all strings.Builder

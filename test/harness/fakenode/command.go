@@ -61,6 +61,8 @@ func (c *container) surround(env map[string]string) {
 		wrap.DNSVariable:     c.w.k.DNS(),
 		wrap.AddressVariable: loopback(c.w.address),
 		wrap.ReleaseVariable: releaseIn(c.spec.Image),
+
+		"AWS_EC2_METADATA_DISABLED": "true", // These pods share the machine's network.
 	} {
 		if _, given := env[name]; !given {
 			env[name] = value

@@ -4,6 +4,7 @@ package product
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,6 +17,15 @@ import (
 
 // buildTimeout bounds a build from a cold cache.
 const buildTimeout = 15 * time.Minute
+
+// init keeps the programs that inherit this environment from asking a metadata address for the machine's AWS role.
+func init() {
+	err := errors.Join(os.Setenv("AWS_EC2_METADATA_DISABLED", "true"),
+		os.Unsetenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), os.Unsetenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
+	if err != nil {
+		panic(err)
+	}
+}
 
 // Root is the repository's folder: the parent of the test module's.
 func Root(ctx context.Context) (string, error) {

@@ -31,7 +31,10 @@ func quorate(t *testing.T, actor, stdin string, args ...string) cluster.Result {
 func quorateWith(t *testing.T, access *cluster.Access, stdin string, args ...string) cluster.Result {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), shared.Binary, args...)
-	cmd.Env = []string{"KUBECONFIG=" + access.Kubeconfig, "HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}
+	cmd.Env = []string{
+		"KUBECONFIG=" + access.Kubeconfig, "HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH"),
+		"AWS_EC2_METADATA_DISABLED=true",
+	}
 	cmd.Stdin = strings.NewReader(stdin)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr

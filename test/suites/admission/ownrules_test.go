@@ -159,7 +159,10 @@ func TestPageOnPolicies(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(tools, "kubeconfig"), kubeconfig, 0o600))
 	run := func(command string) string {
 		cmd := exec.CommandContext(t.Context(), "bash", "-c", command)
-		cmd.Dir, cmd.Env = dir, []string{"KUBECONFIG=" + filepath.Join(tools, "kubeconfig"), "HOME=" + tools, "PATH=" + tools + ":" + shared.Assets() + ":" + os.Getenv("PATH")}
+		cmd.Dir, cmd.Env = dir, []string{
+			"KUBECONFIG=" + filepath.Join(tools, "kubeconfig"), "HOME=" + tools, "PATH=" + tools + ":" + shared.Assets() + ":" + os.Getenv("PATH"),
+			"AWS_EC2_METADATA_DISABLED=true",
+		}
 		out, err := cmd.CombinedOutput()
 		if wantRefusal := strings.HasPrefix(command, "kubectl scale"); (err != nil) != wantRefusal {
 			t.Fatalf("%s: %v: %s", command, err, out)

@@ -74,7 +74,7 @@ func TestExportUndoesTheDeletionOfANamespace(t *testing.T) {
 		t.Helper()
 		var stderr strings.Builder
 		cmd := exec.CommandContext(ctx, quorate, strings.Fields("backup export --file snapshot.db "+args)...)
-		cmd.Dir, cmd.Stderr, cmd.Env = dir, &stderr, []string{"HOME=" + dir, "TMPDIR=" + scratch}
+		cmd.Dir, cmd.Stderr, cmd.Env = dir, &stderr, []string{"HOME=" + dir, "TMPDIR=" + scratch, "AWS_EC2_METADATA_DISABLED=true"}
 		out, err := cmd.Output()
 		t.Logf("export %s:\n%s", args, &stderr)
 		if cmd.ProcessState.ExitCode() != code || !strings.Contains(stderr.String(), says) || strings.Contains(stderr.String(), "does not know") {

@@ -88,7 +88,7 @@ func followEmergencyPage(t *testing.T, moment time.Time) string {
 	for _, line := range page.Commands("talos-must-go-back-in-time") {
 		line = strings.Replace(line, "2030-01-02T03:15:00Z", moment.Format(time.RFC3339), 1)
 		cmd := exec.CommandContext(within(t), shared.Binary(), strings.Fields(line)[1:]...)
-		cmd.Env = []string{"KUBECONFIG=" + kubeconfig, "TMPDIR=" + t.TempDir()}
+		cmd.Env = []string{"KUBECONFIG=" + kubeconfig, "TMPDIR=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
 		cmd.Stdin = strings.NewReader("y\n" + restoreworld.Cluster + "\n")
 		out, err = cmd.CombinedOutput()
 		t.Logf("$ %s\n%s", line, out)
