@@ -1,9 +1,14 @@
 package backup
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 )
@@ -27,4 +32,23 @@ func TestSaveChoosesTheNewestDefaultSnapshot(t *testing.T) {
 		sample.Put(t, w.store, w.key, newer)
 	}
 	w.says(0, "save --raw --output-file etcd.db"+fromStore, threeOClock)
+}
+
+// onlyExternal is a cluster with one ExternalEtcdBackup, and without the other CRDs.
+type onlyExternal struct{ client.WithWatch }
+
+func (onlyExternal) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
+	external, is := list.(*v1alpha1.ExternalEtcdBackupList)
+	if !is {
+		return &meta.NoKindMatchError{}
+	}
+	external.Items = make([]v1alpha1.ExternalEtcdBackup, 1)
+	return nil
+}
+
+func TestListWithOnlyExternalBackups(t *testing.T) {
+	o := &options{client: onlyExternal{}}
+	if found, err := o.backups(t.Context(), "kube-system", nil, false); len(found) != 1 || err != nil {
+		t.Errorf("got %v, %v", found, err)
+	}
 }

@@ -223,6 +223,10 @@ func (o *options) backups(ctx context.Context, namespace string, args []string, 
 		external v1alpha1.ExternalEtcdBackupList
 	)
 	if err := o.client.List(ctx, &talos, client.InNamespace(namespace)); err != nil {
+		// An installation may have no other kind than ExternalEtcdBackup.
+		if meta.IsNoMatchError(err) && o.client.List(ctx, &external, client.InNamespace(namespace)) == nil {
+			return operate.Backups(external.Items), nil
+		}
 		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", operate.WithOutageAdvice(err))
 	}
 	if err := o.client.List(ctx, &etcd, client.InNamespace(namespace)); err != nil && !operate.IsKindUnavailable(err) {

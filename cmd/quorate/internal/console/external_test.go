@@ -74,3 +74,17 @@ func TestOverviewOfAnInstallationWithoutExternalBackups(t *testing.T) {
 		s.send(asHTML, "/", nil, http.StatusOK, "/etcds/shop/orders")
 	}
 }
+
+func TestOverviewOfAnInstallationWithOnlyExternalBackups(t *testing.T) {
+	s, b := newShop(t), externalBackup("plane", metav1.ConditionTrue)
+	must(t, s.kube.Create(t.Context(), &b))
+	s.kube = interceptor.NewClient(s.kube.(client.WithWatch), interceptor.Funcs{
+		List: func(ctx context.Context, kube client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+			if _, ok := list.(*v1alpha1.ExternalEtcdBackupList); ok {
+				return kube.List(ctx, list, options...)
+			}
+			return apierrors.NewNotFound(v1alpha1.GroupVersion.WithResource("others").GroupResource(), "")
+		},
+	})
+	s.send(asHTML, "/", nil, http.StatusOK, "/externaletcdbackups/shop/plane")
+}

@@ -40,12 +40,15 @@ type inventory struct {
 func (in *inventory) read(ctx context.Context, kube client.Reader, namespace string, lists ...client.ObjectList) error {
 	errs := parallel.Map(lists, func(list client.ObjectList) error { return kube.List(ctx, list, client.InNamespace(namespace)) })
 	in.denied = map[client.ObjectList]error{}
+	external := slices.Index(lists, client.ObjectList(&in.external))
 	for i, err := range errs {
 		switch {
 		case apierrors.IsForbidden(err):
 			in.denied[lists[i]] = err
 		case apierrors.IsNotFound(err) && (lists[i] == &in.etcdBackups || lists[i] == &in.etcdOperations || lists[i] == &in.external):
 			// An older installation lacks these kinds.
+		case apierrors.IsNotFound(err) && external >= 0 && errs[external] == nil:
+			// An installation may have no other kind than ExternalEtcdBackup.
 		case apierrors.IsNotFound(err):
 			return fmt.Errorf("%w. Run quorate doctor to check whether Quorate is installed in this cluster", err)
 		case err != nil:
