@@ -52,6 +52,9 @@ func UnschedulableScaleOut(s *state.Observed) string {
 		pod := s.Pod(i)
 		if rejected := Unschedulable(pod); rejected != nil && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor {
 			names, cause = append(names, pod.Name), rejected.Message
+			if why := whyUnbound(s, s.PVC(i)).Text; why != "" {
+				cause = strings.TrimSuffix(cause, ".") + "; " + why
+			}
 		}
 		withheld = withheld || !s.IsVoter(i) && (LacksNode(s, i) || pod.Spec.NodeName == "")
 	}

@@ -39,9 +39,6 @@ func whyUnbound(s *state.Observed, pvc *corev1.PersistentVolumeClaim) Problem {
 	case class == nil: // Kubernetes fills in the default class as soon as there is one.
 		return Problem{"its PVC has no StorageClass, because the cluster has no default StorageClass",
 			"Set spec.storage.class to a class that kubectl get storageclass lists, or mark one as the default"}
-	case *class == "":
-		return Problem{"its PVC asks for a PersistentVolume without a StorageClass, and none fits",
-			"Create such a PersistentVolume for each member, or set spec.storage.class"}
 	}
 	return Problem{}
 }

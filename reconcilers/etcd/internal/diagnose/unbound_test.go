@@ -23,7 +23,6 @@ func TestUnboundPVCsAreExplained(t *testing.T) {
 		want                string
 	}{
 		"no default class":   {want: "no node fits; its PVC has no StorageClass, because the cluster has no default StorageClass"},
-		"an empty class":     {class: new(""), want: "without a StorageClass, and none fits"},
 		"a missing driver":   {class: new("fast"), provisioner: driver, age: StartTimeout, want: driver + " has not created its volume"},
 		"a busy driver":      {class: new("fast"), provisioner: driver, want: onlyScheduler},
 		"waiting for a node": {class: new("fast"), age: StartTimeout, want: onlyScheduler},
@@ -43,6 +42,11 @@ func TestUnboundPVCsAreExplained(t *testing.T) {
 		got := memberProblem(s, pod)
 		if !strings.HasSuffix(got.Text, c.want) || strings.Contains(got.Remedy, "spec.storage.class") == (c.want == onlyScheduler) {
 			t.Errorf("%s: got %+v, want %q", name, got, c.want)
+		}
+		e.Spec.Replicas, e.Status.ScaleOperation = new(int32(2)), &v1alpha1.ScaleOperation{Type: v1alpha1.ScaleOut, From: 1, To: 2}
+		s.Pods = []corev1.Pod{*pod}
+		if got := UnschedulableScaleOut(s); !strings.Contains(got, c.want) {
+			t.Errorf("%s: a scale-out reports %q, want %q", name, got, c.want)
 		}
 	}
 }
