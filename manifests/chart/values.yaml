@@ -36,7 +36,9 @@ controllers:
 
 # Install only the CRD, the controller and the permissions for ExternalEtcdBackups, without the
 # webhook. This overrides controllers. Unless tolerations are set, the manager then tolerates
-# the taints of control plane nodes.
+# the taints of control plane nodes. Do not set this on a full installation, which serves
+# ExternalEtcdBackups already: its Etcds and Talos clusters would lose their backups, repairs,
+# certificate renewals and protection.
 externalBackupsOnly: false
 
 # Let the manager write the Secrets that spec.etcd.tls and spec.etcd.auth need. An admission
@@ -128,7 +130,8 @@ volumes: []
 volumeMounts: []
 
 # The manager's proxy for object stores, such as http://proxy.example.com:3128, and the hosts,
-# domains and CIDRs that bypass it. No other pod gets these values.
+# domains and CIDRs that bypass it. No other pod gets these values. The chart adds the API server's
+# address to no_proxy. NO_PROXY in extraEnv replaces the whole list.
 http_proxy: ""
 https_proxy: ""
 no_proxy: ""

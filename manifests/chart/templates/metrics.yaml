@@ -85,9 +85,14 @@ metadata:
 spec:
   {{- $manual := "https://github.com/quorate/quorate/blob/main/docs" }}
   {{- $alerts := .Files.Get "files/alerts.yaml" }}
-  {{- if or .Values.externalBackupsOnly .Values.webhook.hostNetwork }}
+  {{- if .Values.externalBackupsOnly }}
   {{- /* Prometheus has no webhook to scrape, so this alert would always fire. */}}
   {{- $alerts = regexReplaceAll "  - alert: QuorateWebhookDown\n(    .*\n)+" $alerts "" }}
+  {{- else if .Values.webhook.hostNetwork }}
+  {{- /* The webhook's metrics are on loopback, so the alert uses kube-state-metrics. */}}
+  {{- $down := printf `kube_deployment_status_replicas_available{namespace=%q, deployment="quorate-webhook"} == 0` .Release.Namespace }}
+  {{- $alerts = regexReplaceAll "(alert: QuorateWebhookDown\n +expr: ).*" $alerts (print "${1}" $down) }}
+  {{- $alerts = regexReplaceAll "(alert: QuorateWebhookDown(?s:.*?)summary: ).*" $alerts "${1}No pod of the Quorate webhook is available." }}
   {{- end }}
   {{- $alerts | replace $manual (.Values.metrics.manualURL | default $manual | trimSuffix "/") | nindent 2 }}
 {{- end }}

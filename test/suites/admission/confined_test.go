@@ -69,6 +69,9 @@ func TestExternalBackupsOnly(t *testing.T) {
 	if result := quorateWith(t, c.Admin(), "", "backup", "now", "control-plane", "-n", "kube-system"); result.Code != 0 {
 		t.Errorf("quorate backup now: %+v", result)
 	}
+	if result := quorateWith(t, c.Admin(), "", "backup", "list", "-n", "kube-system"); !strings.Contains(result.Stdout, "control-plane") {
+		t.Errorf("quorate backup list: %+v", result)
+	}
 
 	for _, request := range []string{
 		"get secrets -n default", "list secrets -n kube-system", "create pods -n kube-system", "patch externaletcdbackups -n kube-system",
@@ -85,6 +88,14 @@ func TestExternalBackupsOnly(t *testing.T) {
 	const ignored = "no controller serves these externaletcdbackups: default/control-plane\n"
 	if report.Code != 0 || strings.Count(report.Stdout, " -> ") != 1 || !strings.Contains(report.Stdout, ignored) {
 		t.Errorf("doctor should find only the backup in the other namespace:\n%s%s", report.Stdout, report.Stderr)
+	}
+}
+
+func TestExternalBackupsOnlyWarnsOfAFullInstallation(t *testing.T) {
+	output := helm(t, shared.Cluster, "install", "quorate", filepath.Join(shared.Root, "manifests", "chart"), "--namespace="+world.Namespace,
+		"--dry-run=server", "--take-ownership", "--set=externalBackupsOnly=true")
+	if _, notes, _ := strings.Cut(output, "\nNOTES:"); !strings.Contains(notes, "externalBackupsOnly=false") {
+		t.Errorf("the notes have no warning: %s", notes)
 	}
 }
 

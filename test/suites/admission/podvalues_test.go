@@ -50,14 +50,37 @@ func TestPodValuesReachTheirOwnDeployment(t *testing.T) {
 	}
 }
 
+func TestProxyValues(t *testing.T) {
+	const api = "$(KUBERNETES_SERVICE_HOST)"
+	for set, want := range map[string]string{
+		"extraEnv[0].name=OTHER":                                         "",
+		"extraEnv[0].name=https_proxy":                                   "--restore-no-proxy=* " + api,
+		"https_proxy=a,no_proxy=.svc":                                    "--restore-no-proxy=* .svc," + api,
+		"http_proxy=a,restorePods.http_proxy=b":                          "--restore-http-proxy=b " + api,
+		"https_proxy=a,extraEnv[0].name=NO_PROXY,extraEnv[0].value=.svc": "--restore-no-proxy=* .svc",
+	} {
+		manager := validDeployment(t, renderChart(t, set)["Deployment quorate-manager"]).Spec.Template.Spec.Containers[0]
+		got := slices.DeleteFunc(manager.Args, func(arg string) bool { return !strings.Contains(arg, "-proxy=") })
+		for _, variable := range manager.Env {
+			if variable.Name == "NO_PROXY" {
+				got = append(got, variable.Value)
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %q, want %q", set, got, want)
+		}
+	}
+}
+
 func TestWebhookInTheHostNetwork(t *testing.T) {
 	before, after := renderChart(t, "metrics.alerts=true"), renderChart(t, "metrics.alerts=true,webhook.hostNetwork=true")
 	if name := "Deployment quorate-manager"; before[name] != after[name] {
 		t.Errorf("the manager has changed:\n%s", after[name])
 	}
 	const alerts = "PrometheusRule quorate"
-	if strings.Contains(after[alerts], "QuorateWebhookDown") || strings.Count(before[alerts], "alert:")-strings.Count(after[alerts], "alert:") != 1 {
-		t.Errorf("only the alert that needs the webhook's metrics should be left out:\n%s", after[alerts])
+	if !strings.Contains(after[alerts], "kube_deployment_status_replicas_available") ||
+		strings.Count(before[alerts], "alert:") != strings.Count(after[alerts], "alert:") {
+		t.Errorf("QuorateWebhookDown should stay, without the webhook's own metrics:\n%s", after[alerts])
 	}
 	d := validDeployment(t, after["Deployment quorate-webhook"])
 	if update := d.Spec.Strategy.RollingUpdate; update.MaxSurge.IntValue() != 0 || update.MaxUnavailable.IntValue() != 1 {
