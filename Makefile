@@ -23,8 +23,8 @@ build image release generate verify test-unit test-parity test-rules test-policy
 
 # The version that bin/quorate reports: the same commit gives the same bytes.
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-# The oldest and the newest supported Kubernetes. CI tests the oldest, which conda-forge has.
-OLDEST  := 1.34
+# The oldest and the newest supported Kubernetes.
+OLDEST  := 1.33
 NEWEST  := 1.37
 # How long each of the two steps of `make test-fuzz` lasts.
 # A count: a time that runs out in the middle of an input fails a run by itself

@@ -77,6 +77,7 @@ packages:
       TestTargetIsLost: 9
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
+  - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 12}}
 
   - {path: test/suites/admission, default: ci, quick: [TestScaleSubresource]}
 
@@ -200,7 +201,7 @@ packages:
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
-  - {path: test/suites/etcdclient, default: long, minutes: 1}
+  - {path: test/suites/etcdclient, default: long, ci: [TestConnectionMistakesWithFlags, TestConnectionMistakesInAStatus], minutes: 1}
   - {path: test/suites/released, default: ci, long: [TestReleasedManagerRefusesATarget], minutes: 3}
   - {path: test/suites/gitops, default: ci}
   - {path: test/cmd/up, default: ci}
@@ -238,6 +239,7 @@ targets:
   - {make: demo, minutes: 2}
   - {make: demo-talos, minutes: 2}
   - {make: demo-restore, minutes: 2}
+  - {make: test-oldest, minutes: 20}
   - {make: test-newest, minutes: 20}
   # These include the installation of the store. They need micromamba or Debian, so keep them
   # above the 4 minutes of the slices that every CI run chooses from.

@@ -83,6 +83,9 @@ func (in *installer) fill(ctx context.Context, p *plan, sources []source) (compl
 	return len(jobs) == 0, nil
 }
 
+// onlyOnRequest is never the default, so that make test-oldest does not change what later tests run on.
+const onlyOnRequest = "1.33"
+
 // chooseMinor returns the Kubernetes minor to use when none was asked for: one that is
 // installed, else the newest that is available prebuilt. If Kubernetes has to be compiled,
 // it is the newest minor, which shares client-go with the product in Go's build cache.
@@ -91,6 +94,7 @@ func (in *installer) chooseMinor(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	minors = slices.DeleteFunc(minors, func(minor string) bool { return minor == onlyOnRequest })
 	newestFirst := slices.Clone(minors)
 	slices.Reverse(newestFirst)
 	for _, pass := range []struct {

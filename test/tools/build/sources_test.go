@@ -97,6 +97,21 @@ func TestRequestedMinorIsNeverReplaced(t *testing.T) {
 	}
 }
 
+func TestOldestMinorDoesNotBecomeTheDefault(t *testing.T) {
+	root := repository(t)
+	fakeMicromamba(t, root)
+	t.Setenv(downloadsVariable, "conda")
+	for _, minor := range []string{"1.34", "1.33"} {
+		write(t, filepath.Join(root, "test/tools/kubernetes-"+minor, "go.mod"), "module tools\n\nrequire k8s.io/kubernetes v"+minor+".4\n")
+		if _, stderr, err := build(t, root, "--version", minor); err != nil {
+			t.Fatal(err, stderr)
+		}
+	}
+	if stdout, _, err := build(t, root); err != nil || stdout != filepath.Join(root, "bin", "k8s-1.34")+"\n" {
+		t.Errorf("printed %q, %v; want the folder of 1.34", stdout, err)
+	}
+}
+
 func TestCommandIsLinkedOnlyAfterAChange(t *testing.T) {
 	root := repository(t)
 	write(t, filepath.Join(root, "test/go.mod"), "module example.com/test\n\ngo 1.26.0\n")
