@@ -18,8 +18,8 @@ import (
 // alertTimeout is how long a server may take to reject a client certificate. TLS 1.3 does not confirm an accepted one.
 const alertTimeout = time.Second
 
-// These causes appear in a status, where a tenant must not be able to scan ports. The first two reveal only that a port
-// speaks TLS, as the status does for the endpoint of any object store. The next two need a trusted server, and the last two
+// These causes appear in a status, which a tenant reads. The first two reveal that a port speaks TLS. The next two reveal
+// how a server treats client certificates, if the tenant has the certificate of that server's CA. The last two
 // follow from the URL. A closed port, a silent one and one with another protocol all look the same.
 var (
 	errExpectsTLS          = errors.New("the server expects TLS")
