@@ -131,7 +131,9 @@ func TestEtcdIsLetGoBeforeTheStoreIsAsked(t *testing.T) {
 
 func TestExternalSnapshotListsTheLiveMembers(t *testing.T) {
 	stale := found{[]snapshot.Member{{ID: "b", Learner: true}, {ID: "a", Name: "first"}, {ID: "c", Name: "removed"}}}
-	live := etcd.ProbeResult{Revision: 7, Members: []etcd.Listed{{ID: 0xb, Name: "joined", PeerURLs: []string{"url"}}, {ID: 0xa, Name: "first"}}}
+	live := etcd.ProbeResult{Revision: 7, Members: []etcd.Listed{
+		{ID: 0xb, Name: "joined", PeerURLs: []string{"url"}}, {ID: 0xa, Name: "first"},
+	}}
 	database := make([]byte, 4096)
 	sum := sha256.Sum256(database)
 	taking := Taking{Store: newStore(t), Key: newKey(t), Inspector: stale, Scratch: t.TempDir(), Now: time.Now}

@@ -159,7 +159,8 @@ func (k *Kubeadm) PointEndpoint(ctx context.Context, from, to string) error {
 
 // Join adds a machine to the control plane that runs on another node.
 func (k *Kubeadm) Join(ctx context.Context, node, running string) error {
-	command, err := k.Shell(ctx, running, "kubeadm token create --print-join-command --certificate-key "+k.cluster.files.kubeadm.CertificateKey)
+	key := k.cluster.files.kubeadm.CertificateKey
+	command, err := k.Shell(ctx, running, "kubeadm token create --print-join-command --certificate-key "+key)
 	if err == nil {
 		_, err = k.Shell(ctx, node, strings.TrimSpace(command)+" --skip-phases preflight >&2")
 	}

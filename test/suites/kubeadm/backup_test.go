@@ -180,7 +180,8 @@ func (p *plane) restoreSurvivorToNewMachines() {
 	p.must(p.PointEndpoint(ctx, first, first))
 	p.must(p.PointEndpoint(ctx, second, first))
 	p.run(first, "install "+p.program+" /usr/local/bin; cp -a "+p.Dir("n1")+"/{pki,survivor.db} .")
-	p.run(first, p.example(restorePage, "restore-to-new-machines", "sh", "etcd.db", "survivor.db", "new-1", first, "192.0.2.20", p.Address(first)))
+	p.run(first, p.example(restorePage, "restore-to-new-machines", "sh",
+		"etcd.db", "survivor.db", "new-1", first, "192.0.2.20", p.Address(first)))
 	p.run(first, "kubectl delete node n1 n2 n3")
 	p.must(p.Join(ctx, second, first))
 	p.checkVoters(second, 2)
