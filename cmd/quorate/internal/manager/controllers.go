@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -60,6 +61,16 @@ type controllers struct {
 	delayer  *shutdownDelayer
 	// on is false where nothing but the gate is wanted.
 	on bool
+	// wereSetUp is set once this replica has been able to compete for the lease.
+	wereSetUp atomic.Bool
+}
+
+// ready is the readiness of a manager in an installation without a webhook.
+func (c *controllers) ready(*http.Request) error {
+	if !c.wereSetUp.Load() {
+		return errors.New("the controllers have not been set up; see the manager's log")
+	}
+	return nil
 }
 
 func newControllers(o Options, engine *cel.Engine, registry prometheus.Registerer, jobs *restores) (*controllers, error) {
@@ -138,8 +149,10 @@ func (c *controllers) once(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.agentImage, err = agentImage(ctx, t.live, c.options); err != nil {
-		return err
+	if !c.options.DisableEtcd {
+		if t.agentImage, err = agentImage(ctx, t.live, c.options); err != nil {
+			return err
+		}
 	}
 	if t.recovery, err = c.readsRecoveryKinds(ctx, t.live); err != nil {
 		return err
@@ -162,6 +175,7 @@ func (c *controllers) once(ctx context.Context) error {
 	if err := errors.Join(m.Add(c.delayer.term(ctx)), m.Add(manager.RunnableFunc(c.reportTerm))); err != nil {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
+	c.wereSetUp.Store(true)
 	defer c.termMetrics.End() // The last reconciles may have set gauges again.
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
 }
@@ -210,8 +224,9 @@ func (c *controllers) readsKinds(ctx context.Context, live client.Reader, disabl
 		return err
 	}
 	// An API server that has just started refuses every kind, so the oldest one is asked for first.
-	if err := probe(&v1alpha1.EtcdList{}); err != nil {
-		return false, fmt.Errorf("list the Etcds: %w", err)
+	kind, oldest := c.options.oldestKind()
+	if err := probe(oldest); err != nil {
+		return false, fmt.Errorf("list the %s: %w", kind, err)
 	}
 	var err error
 	for _, list := range lists {
