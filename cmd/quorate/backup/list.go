@@ -138,6 +138,10 @@ func (o *options) listStore(cmd *cobra.Command, ranges bool) error {
 	for _, s := range overview.Snapshots {
 		found = append(found, operate.Snapshot{Namespace: owner.Namespace, Backup: unnamed, Cluster: owner.Cluster, Snapshot: s})
 	}
+	if ranges && len(w.ranges) == 0 && o.output == "table" {
+		fmt.Fprintln(w.stderr, "No continuous backup found. The store has no recorded changes, or less than a second of them.")
+		return nil
+	}
 	recordings := []recording{}
 	if len(w.ranges) > 0 {
 		recordings = append(recordings, recording{

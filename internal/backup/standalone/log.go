@@ -72,6 +72,7 @@ func (r *runner) logRecording(status *engine.Status) {
 	c := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionRecording)
 	switch {
 	case c == nil || c.Reason == engine.ReasonStarting:
+	case c.Reason == v1alpha1.ReasonAwaitingSnapshot && len(status.Snapshots) == 0: // The first one is being taken, or Ready says why not.
 	case c.Status == metav1.ConditionTrue || c.Reason == v1alpha1.ReasonAwaitingSnapshot:
 		if r.isNews(c.Type, c.Message) {
 			r.log.Info(c.Message, "condition", c.Type)
