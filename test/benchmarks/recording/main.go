@@ -1,5 +1,6 @@
 // Command recording measures what a continuous backup costs: the latency of etcd's writes, and the manager's
-// memory with many recording Etcds. It prints JSON for test/benchmarks/runner.
+// memory with many recording Etcds. It prints JSON for test/benchmarks/runner. With the argument command, it measures
+// quorate backup run instead.
 //
 // BENCH_ROUNDS, BENCH_SECONDS, BENCH_ETCDS and BENCH_FLEET make a run smaller. 0 rounds, Etcds or backups skip that part.
 package main
@@ -48,6 +49,9 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	if len(os.Args) > 1 && os.Args[1] == "command" {
+		return measureCommand(ctx, dir)
+	}
 	s, period := samples{Etcds: setting("BENCH_ETCDS", 50)}, time.Duration(setting("BENCH_SECONDS", 6))*time.Second
 	if rounds := setting("BENCH_ROUNDS", 7); rounds > 0 {
 		if err := s.measureLatency(ctx, dir, rounds, period); err != nil {

@@ -43,6 +43,7 @@ func groups() []group {
 		{"replay", replayRows},
 		{"outage", outageRows},
 		{"recording", recordingRows},
+		{"backup-run", commandRows},
 		{onRequest, largeRows},
 	}
 }

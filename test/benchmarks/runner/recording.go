@@ -45,3 +45,24 @@ func recordingRows(ctx context.Context) (rows []Row, _ error) {
 	}
 	return rows, nil
 }
+
+// commandRows measure what quorate backup run takes from the node that it shares with etcd.
+func commandRows(ctx context.Context) ([]Row, error) {
+	out, err := runProgram(ctx, "recording", 25*time.Minute, "command")
+	if err != nil {
+		return nil, err
+	}
+	var s struct {
+		CPU                  []float64
+		Peak, PeakInSnapshot float64
+	}
+	if err := json.Unmarshal(out, &s); err != nil {
+		return nil, fmt.Errorf("read what test/benchmarks/recording prints: %w", err)
+	}
+	const name = "backup run, 100 writes a second, "
+	return []Row{
+		against(name+"CPU usage", "% of a core", s.CPU, 5),
+		against(name+"peak memory", "MiB", []float64{s.Peak}, 100),
+		compare("backup run, peak memory during a snapshot", "MiB", "recording", lower, []float64{s.PeakInSnapshot}, []float64{s.Peak}),
+	}, nil
+}
