@@ -150,9 +150,15 @@ func (c *Cluster) waitReady(ctx context.Context) error {
 // RestartAPIServer stops kube-apiserver and starts it again at the same
 // address, with the same certificates and data.
 func (c *Cluster) RestartAPIServer(ctx context.Context) error {
+	return c.WithoutAPIServer(ctx, func() {})
+}
+
+// WithoutAPIServer is RestartAPIServer with a call in between.
+func (c *Cluster) WithoutAPIServer(ctx context.Context, meanwhile func()) error {
 	if err := c.plane.APIServer.Stop(); err != nil {
 		return fmt.Errorf("restart the API server: %w", err)
 	}
+	meanwhile()
 	if err := c.plane.APIServer.Start(); err != nil {
 		return fmt.Errorf("restart the API server: %w%s", err, c.logs.tail())
 	}

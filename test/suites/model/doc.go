@@ -15,4 +15,6 @@
 //	prune_test.go     a pruning that does not depend on the length of a history
 //	company_test.go   other clusters in the prefix, snapshots that are put back, and a changed prefix
 //	rebuild_test.go   rebuilds from the manifests
+//	command_test.go   quorate backup run in place of the manager, with its log in place of a status
+//	node_test.go      what happens to that command and its disk
 package model

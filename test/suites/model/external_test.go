@@ -65,7 +65,9 @@ func (h *history) createExternal() {
 	}
 	h.startExternal(founders, "")
 	if h.security == byPassword {
-		h.applyPassword(externalPassword)
+		if h.command == nil {
+			h.applyPassword(externalPassword)
+		}
 		h.addAdministrators()
 		h.toggleAuthentication()
 	}
@@ -73,14 +75,14 @@ func (h *history) createExternal() {
 
 func (h *history) startExternal(founders []*etcdcluster.Member, file string, flags ...string) {
 	began := time.Now()
-	h.must(h.external.Refound(h.t.Context(), founders, file, flags...))
+	h.found(h.external, founders, file, flags...)
 	h.reconnect()
 	e := h.readEpoch(h.client, len(h.timeline), began)
 	h.timeline = append(h.timeline, e)
 	h.note("the cluster has %d keys at revision %d, and the access %+v", len(e.initial), e.first, e.access())
 }
 
-// refound replaces the data with that of a file, or with nothing. The addresses and the cluster ID stay the same.
+// refound replaces the data with that of a file, or with nothing. The addresses stay the same, and with etcdutl the cluster ID.
 func (h *history) refound(file string, flags ...string) {
 	_, before := h.readKeys(h.client)
 	founders := h.external.Running()
@@ -90,7 +92,7 @@ func (h *history) refound(file string, flags ...string) {
 	h.watchListFor(time.Second) // Only the time tells the list's equal revisions apart, and it is in whole seconds.
 	h.startExternal(founders, file, flags...)
 	_, after := h.readKeys(h.client)
-	h.must(require(before.Header.ClusterId == after.Header.ClusterId, "the cluster ID has changed"))
+	h.must(require(h.command != nil || before.Header.ClusterId == after.Header.ClusterId, "the cluster ID has changed"))
 }
 
 func (h *history) killExternalLeader() {
@@ -104,6 +106,10 @@ func (h *history) killExternalLeader() {
 }
 
 func (h *history) restoreSaved() bool {
+	if h.command != nil && h.timeline.current().first == 1 { // A later wipe brings this cluster ID back.
+		h.holdElections()
+		h.takeSnapshot()
+	}
 	h.list()
 	t := h.anyListed()
 	if t == nil {

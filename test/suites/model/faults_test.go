@@ -4,12 +4,17 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
 func (h *history) startManager() {
+	if h.command != nil {
+		h.startCommand()
+		return
+	}
 	var err error
 	manager, err = shared.StartManager(h.t.Context(), h.namespace, "--gate-only=false", "--drain-delay=0")
 	h.must(err)
@@ -17,6 +22,10 @@ func (h *history) startManager() {
 }
 
 func (h *history) stopManager() {
+	if h.command != nil {
+		h.stopCommand(pick(h, syscall.SIGKILL, syscall.SIGTERM))
+		return
+	}
 	stopping := manager
 	manager = nil
 	h.disturbed.begin()

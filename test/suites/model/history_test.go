@@ -45,10 +45,13 @@ type backupKind struct{ name, resource, seedPrefix string }
 var (
 	etcdBackup     = backupKind{"EtcdBackup", "etcdbackups", ""}
 	externalBackup = backupKind{"ExternalEtcdBackup", "externaletcdbackups", "x"}
+	commandBackup  = backupKind{seedPrefix: "c"}
 )
 
 func actionsOf(kind backupKind, s security) []action {
 	switch {
+	case kind == commandBackup:
+		return commandActions()
 	case kind == externalBackup:
 		return externalActions()
 	case s == plain: // A saved file runs without TLS, so no certificate could log in.
@@ -153,6 +156,7 @@ type history struct {
 	isBrief bool
 
 	kind               backupKind
+	binary             string
 	namespace, version string
 	security           security
 	replicas           int
@@ -171,6 +175,8 @@ type history struct {
 	foreign map[string]time.Time
 	// archive has the objects of the snapshots that the user has taken.
 	archive map[string][]byte
+	// command is nil unless quorate backup run takes the place of the manager and the resource.
+	command *command
 	// external is nil if the cluster is an Etcd.
 	external *etcdcluster.Cluster
 	ownCalls callCounter
@@ -207,7 +213,7 @@ func newHistory(t *testing.T, kind backupKind, seed uint64, total *tally) *histo
 		// On fake nodes, peers connect from an address that Quorate's certificates do not name.
 		replicas: []int{3, 1, 1}[seed/3%3],
 	}
-	if kind == externalBackup {
+	if kind != etcdBackup {
 		h.security, h.replicas = []security{plain, byPassword}[seed/3%2], 3
 	}
 	return h

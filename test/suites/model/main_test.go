@@ -3,13 +3,13 @@ package model
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,33 +28,35 @@ var (
 
 func TestMain(m *testing.M) {
 	log.SetLogger(log.Log.WithSink(log.NullLogSink{}))
-	code, err := run(m)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		code = max(code, 1)
+	code := m.Run()
+	if shared != nil {
+		if err := shared.Stop(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			code = max(code, 1)
+		}
 	}
 	os.Exit(code)
 }
 
-func run(m *testing.M) (code int, err error) {
+// startKubernetes sets shared. The histories of quorate backup run do without.
+var startKubernetes = sync.OnceValue(func() (err error) {
 	ctx := context.Background()
 	shared, err = world.Start(ctx, world.Options{
 		Cluster: cluster.Options{ControllerManager: true}, Nodes: true, NodeCount: 4, EtcdMinors: []string{"3.5", "3.6", "3.7"},
 	})
 	if err != nil {
-		return 1, err
+		return err
 	}
-	defer func() { err = errors.Join(err, shared.Stop()) }()
 	net.DefaultResolver = wrap.Resolver(shared.Nodes.DNS())
 	if err := shared.Apply(ctx, storageClass); err != nil {
-		return 1, err
+		return err
 	}
 	// The controllers would run the Etcd with which the world has probed admission.
 	if _, err := shared.Kubectl(ctx, world.Admin, "", "delete", "etcds,talosetcdbackups,externaletcdbackups", "--all", "--all-namespaces"); err != nil {
-		return 1, err
+		return err
 	}
-	return m.Run(), nil
-}
+	return nil
+})
 
 const storageClass = `apiVersion: storage.k8s.io/v1
 kind: StorageClass
@@ -67,12 +69,15 @@ provisioner: kubernetes.io/host-path
 // fullLength is the number of steps in a history whose actions are drawn.
 const fullLength = 80
 
-// TestFixedSeeds plays two short histories with given actions, or the whole histories of QUORATE_MODEL_SEEDS.
+// TestFixedSeeds plays three short histories with given actions, or the whole histories of QUORATE_MODEL_SEEDS.
 func TestFixedSeeds(t *testing.T) {
 	seeds := os.Getenv("QUORATE_MODEL_SEEDS")
 	if seeds == "" {
 		t.Run("external", func(t *testing.T) {
 			playActions(t, externalBackup, 3544, "write", "save", "wipe", "save", "restore a saved file")
+		})
+		t.Run("command", func(t *testing.T) {
+			playActions(t, commandBackup, 1, "random kills", "full disk", "stop", "restore a saved file")
 		})
 		t.Run("Etcd", func(t *testing.T) {
 			total := playActions(t, etcdBackup, 12,
@@ -87,8 +92,10 @@ func TestFixedSeeds(t *testing.T) {
 	}
 	for text := range strings.SplitSeq(seeds, ",") {
 		kind := etcdBackup
-		if strings.HasPrefix(text, externalBackup.seedPrefix) {
-			kind = externalBackup
+		for _, other := range []backupKind{externalBackup, commandBackup} {
+			if strings.HasPrefix(text, other.seedPrefix) {
+				kind = other
+			}
 		}
 		seed, err := strconv.ParseUint(strings.TrimPrefix(text, kind.seedPrefix), 10, 64)
 		if err != nil {
@@ -144,6 +151,8 @@ func TestCompany(t *testing.T) {
 func TestNewSeeds(t *testing.T) { playNewSeeds(t, etcdBackup) }
 
 func TestNewSeedsOfExternalClusters(t *testing.T) { playNewSeeds(t, externalBackup) }
+
+func TestNewSeedsOfTheCommand(t *testing.T) { playNewSeeds(t, commandBackup) }
 
 // playNewSeeds plays new histories for QUORATE_MODEL_FOR. Each of three shards has one version of etcd.
 func playNewSeeds(t *testing.T, kind backupKind) {

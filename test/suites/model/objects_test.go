@@ -30,6 +30,24 @@ const (
 // setUp creates everything but the backup.
 func (h *history) setUp() {
 	h.note("etcd %s, %d members, %s", h.version, h.replicas, h.security)
+	h.identityFile = filepath.Join(h.t.TempDir(), "identity.txt")
+	if h.kind == commandBackup {
+		h.setUpCommand()
+	} else {
+		h.setUpNamespace()
+	}
+	if h.kind == etcdBackup {
+		h.createEtcd(0)
+	} else {
+		h.createExternal()
+	}
+	h.settings = settings{interval: 5 * time.Second, window: pick(h, windows...), retention: 3, schedule: never()}
+	h.recordedSince = time.Now()
+}
+
+func (h *history) setUpNamespace() {
+	h.must(startKubernetes())
+	h.binary = shared.Binary
 	ctx := h.t.Context()
 	namespace, err := shared.Client().CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "model-"}}, metav1.CreateOptions{})
 	h.must(err)
@@ -45,15 +63,7 @@ func (h *history) setUp() {
 
 	h.identity = h.newIdentity()
 	h.applySecret("store", fmt.Sprintf("identity: %s, accessKeyID: %s, secretAccessKey: %s", h.identity, s3.AccessKeyID, s3.SecretAccessKey))
-	h.identityFile = filepath.Join(h.t.TempDir(), "identity.txt")
 	h.must(os.WriteFile(h.identityFile, []byte(h.identity), 0o600))
-	if h.kind == externalBackup {
-		h.createExternal()
-	} else {
-		h.createEtcd(0)
-	}
-	h.settings = settings{interval: 5 * time.Second, window: pick(h, windows...), retention: 3, schedule: never()}
-	h.recordedSince = time.Now()
 }
 
 func (h *history) newIdentity() string {
@@ -108,11 +118,17 @@ func (o output) says(words string) bool {
 
 // quorate runs the command line. No argument has a space.
 func (h *history) quorate(format string, args ...any) (output, error) {
+	if h.command != nil {
+		return h.quorateOffline("", "%s", strings.Replace(fmt.Sprintf(format, args...), " "+backupName, "", 1))
+	}
 	return h.runCommand(fmt.Sprintf(format, args...), nil, "-n", h.namespace, "--kubeconfig", shared.Admin().Kubeconfig)
 }
 
 // quorateOffline runs the command line with the store and the identity, and without Kubernetes.
 func (h *history) quorateOffline(prefix, format string, args ...any) (output, error) {
+	if h.command != nil {
+		return h.runCommand(fmt.Sprintf(format, args...), nil, slices.Concat(h.command.storeFlags, []string{"--source", backupName})...)
+	}
 	env := []string{"KUBECONFIG=" + os.DevNull, "AWS_ACCESS_KEY_ID=" + s3.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + s3.SecretAccessKey}
 	flags := []string{"--store", "s3://" + path.Join(s3.Bucket, prefix), "--s3-endpoint", h.proxy.URL, "--identity", h.identityFile}
 	if h.source != "" {
@@ -124,7 +140,7 @@ func (h *history) quorateOffline(prefix, format string, args ...any) (output, er
 func (h *history) runCommand(line string, env []string, flags ...string) (output, error) {
 	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, shared.Binary, append(strings.Fields(line), flags...)...)
+	cmd := exec.CommandContext(ctx, h.binary, append(strings.Fields(line), flags...)...)
 	cmd.Env = append(os.Environ(), env...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
@@ -180,6 +196,9 @@ func (h *history) etcd(name string) (o object) {
 }
 
 func (h *history) backup() (o object) {
+	if h.command != nil {
+		return object{Status: h.commandStatus()}
+	}
 	h.get(h.kind.resource+"/"+backupName, &o)
 	return o
 }
@@ -193,6 +212,9 @@ func (h *history) lastOperation() object {
 }
 
 func (h *history) events(object string) []corev1.Event {
+	if h.command != nil {
+		return h.commandEvents()
+	}
 	list, err := shared.Client().CoreV1().Events(h.namespace).List(h.t.Context(), metav1.ListOptions{FieldSelector: "involvedObject.name=" + object})
 	h.must(err)
 	return list.Items
@@ -206,6 +228,9 @@ func (h *history) eventMessages(object string) (shown output) {
 }
 
 func (h *history) pathIn(prefix, name string) string {
+	if h.command != nil {
+		return filepath.Join(h.command.dir, name)
+	}
 	return filepath.Join(h.store.Buckets, s3.Bucket, prefix, name)
 }
 
@@ -227,6 +252,9 @@ func (h *history) filesIn(prefix string) map[string]time.Time {
 
 // saveEvidence keeps the objects, the manager's log and the bucket as they were at a failure, and returns where.
 func (h *history) saveEvidence() string {
+	if h.command != nil {
+		return h.command.saveEvidence(fmt.Sprintf("command-%d-step-%d-%d", h.seed, h.step, len(h.broken)))
+	}
 	if h.store == nil {
 		return ""
 	}

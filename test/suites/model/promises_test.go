@@ -53,6 +53,9 @@ const (
 	rebuildHasNewest   promise = "a rebuild has the newest data, or waits and names it"
 	omissionIsNamed    promise = "a rebuild from a named snapshot says which changes it leaves out"
 	outdatedIsReported promise = "outdated data, and no other, has a lasting warning and is restored only by name"
+	stopLosesNothing   promise = "after SIGTERM, the store has every acknowledged write"
+	diskIsSpared       promise = "the command leaves the last tenth of its disk free, creates no directory, and cleans up after a kill"
+	metricsAreTrue     promise = "the command's metrics show a failure, and its end"
 )
 
 // settling is how long a status may take to show a change, including a new manager's election.
@@ -182,6 +185,7 @@ func (h *history) compareOutput(p promise, t *target, out output, err error) {
 func (h *history) checkRecorded(s status) error {
 	e, ranges := h.timeline.current(), s.Continuous.Ranges
 	isListed := len(ranges) > 0 && ranges[0].epoch == e && ranges[0].ToRevision == e.revision()
+	isListed = isListed || h.command != nil && h.hasSegments(e, e.revision(), e.revision())
 	isHealthy := s.condition("Recording").Status == "True" && s.condition("Ready").Status == "True" && s.condition("RestoreReady").Status != "False"
 	return require(isListed && isHealthy, "at revision %d, the backup lists %v. Recording: %s Ready: %s", e.revision(), ranges, s.condition("Recording").Message, s.condition("Ready").Message)
 }
@@ -211,6 +215,7 @@ func (h *history) checkGapsAreReported() error {
 	for i := 1; i < len(ranges); i++ {
 		before, after := ranges[i], ranges[i-1]
 		isGap := before.epoch == after.epoch && before.ToRevision+1 < after.FromRevision && before.To.After(h.recordedSince)
+		isGap = isGap && (h.command == nil || !h.hasSegments(before.epoch, before.ToRevision, after.FromRevision))
 		reportsIt := func(e corev1.Event) bool { return e.Reason == "RecordingGap" && !lastSeen(e).Before(before.To) }
 		if isGap && !slices.ContainsFunc(h.events(backupName), reportsIt) {
 			return fmt.Errorf("no event reports the gap between %v and %v", before, after)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -70,12 +71,31 @@ func (h *history) saveAndCompare(choose func() *target) bool {
 		return true
 	}
 	restored := h.newCluster()
-	h.must(restored.Refound(h.t.Context(), []*etcdcluster.Member{restored.Member("restored")}, file))
+	h.found(restored, []*etcdcluster.Member{restored.Member("restored")}, file)
 	c := h.connectExternal(restored)
 	h.checkSaved(t, c, h.readEpoch(c, 0, time.Now()), seen, shown)
 	_ = c.Close() // Closing writes nothing.
 	h.must(errors.Join(restored.Close(), os.RemoveAll(restored.Dir)))
 	return true
+}
+
+// found starts a new cluster from a file, or empty. The user of the command has no etcdutl.
+func (h *history) found(c *etcdcluster.Cluster, founders []*etcdcluster.Member, file string, flags ...string) {
+	if h.command == nil || file == "" {
+		h.must(c.Refound(h.t.Context(), founders, file, flags...))
+		return
+	}
+	var peers []string
+	for _, m := range founders {
+		peers = append(peers, m.Name+"="+m.PeerURL)
+	}
+	h.note("write the data directories of %d members", len(founders))
+	for _, m := range founders {
+		h.must(os.RemoveAll(m.DataDir))
+		h.must(errorOf(h.runCommand("backup save", nil,
+			"--file", file, "--output-data-dir", m.DataDir, "--name", m.Name, "--initial-cluster", strings.Join(peers, ","))))
+	}
+	h.must(c.Form(h.t.Context(), founders, nil))
 }
 
 // highestRevision returns the last revision that clients have seen of any cluster that the store must have.

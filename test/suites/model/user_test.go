@@ -139,6 +139,10 @@ func (h *history) clusterFields() string {
 }
 
 func (h *history) applyBackup() {
+	if h.command != nil {
+		h.restartCommand()
+		return
+	}
 	fields := fmt.Sprintf("schedule: %q, retention: %d", h.settings.schedule, h.settings.retention)
 	if h.settings.window > 0 {
 		fields += fmt.Sprintf(", continuous: {interval: %s, window: %s}", h.settings.interval, h.settings.window)
@@ -211,14 +215,7 @@ func (h *history) recreateBackup() bool {
 
 func (h *history) takeSnapshot() bool {
 	began, e := time.Now(), h.timeline.current()
-	h.await("a snapshot", func(context.Context) error {
-		// The command gives up while the status still has an earlier failure.
-		_, err := h.quorate("backup now %s", backupName)
-		if err != nil && !h.disturbed.covers(began) {
-			h.fail(noFalseAlarm, "%v", err)
-		}
-		return err
-	})
+	h.requestSnapshot(began)
 	taken := h.list().Snapshots[0]
 	h.note("take snapshot %s", taken.Name)
 	if taken.epoch != e || taken.Revision != e.revision() {
@@ -227,4 +224,19 @@ func (h *history) takeSnapshot() bool {
 	h.archiveSnapshot(taken.Name)
 	h.checkPruned(began)
 	return true
+}
+
+func (h *history) requestSnapshot(began time.Time) {
+	if h.command != nil {
+		h.signalAndAwait(`why="it was requested"`)
+		return
+	}
+	h.await("a snapshot", func(context.Context) error {
+		// The command gives up while the status still has an earlier failure.
+		_, err := h.quorate("backup now %s", backupName)
+		if err != nil && !h.disturbed.covers(began) {
+			h.fail(noFalseAlarm, "%v", err)
+		}
+		return err
+	})
 }
