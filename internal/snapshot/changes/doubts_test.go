@@ -90,3 +90,17 @@ func TestFirstNoteIsDoubtedWithoutASnapshotOfItsAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotFromTheTargetsSecondGivesNoLaterUsers(t *testing.T) {
+	w := newWorld(t)
+	w.describe(10, func(m *snapshot.Meta) { m.AuthRevision = 3 })
+	w.begin(10)
+	w.record(30)
+	w.describe(20, func(m *snapshot.Meta) { m.AuthRevision, m.Time = 4, at(20) })
+	for target, isDoubtful := range map[int64]bool{20: true, 21: false} {
+		p, err := w.Resolve(t.Context(), toTime(target))
+		if err != nil || (p.Base.AuthRevision == 3) != isDoubtful || (p.OtherAccess != nil) != isDoubtful {
+			t.Errorf("minute %d: got the users of revision %d, the warnings %v and the error %v", target, p.Base.AuthRevision, p.Warnings(), err)
+		}
+	}
+}

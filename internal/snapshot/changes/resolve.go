@@ -279,6 +279,11 @@ func (f search) atTime(t time.Time, n *node, revision int64) (Point, error) {
 	if base == nil {
 		return Point{}, f.refuse("%s leads to %s", f.noBase(), stamp(t))
 	}
+	// A snapshot's time is rounded down, so one from the target's second can have users that were created after the target.
+	earlier := n.newestBase(revision, func(s *candidate) bool { return f.accepts(s) && !s.Time.Add(time.Second).After(t) })
+	if earlier != nil && earlier.Access() != base.Access() {
+		base = earlier
+	}
 	p := f.replay(n, base, revision, false)
 	p.Time = t
 	p.clockSetBack = f.setBackAfter(t)
