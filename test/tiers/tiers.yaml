@@ -77,7 +77,7 @@ packages:
       TestTargetIsLost: 9
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
-  - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 12}}
+  - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 8}}
 
   - {path: test/suites/admission, default: ci, quick: [TestScaleSubresource]}
 
