@@ -10,10 +10,11 @@ import (
 )
 
 // skipHashCheck is named after etcdutl's flag. It applies only to the user's files, because nothing else proves the origin of a
-// snapshot in a store.
+// snapshot in a store. import lacks the flag, because it would sign the damaged data as verified.
 const skipHashCheck = "skip-hash-check"
 
-const wrongChecksumWarning = "Warning: the file's checksum is wrong, so keys may be missing or have wrong values."
+const wrongChecksumWarning = "Warning: the file's checksum is wrong, so keys may be missing or have wrong values, " +
+	"and etcd may not start on this data."
 
 func addSkipHashCheckFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool(skipHashCheck, false, "Accept a local snapshot file whose checksum is wrong. Keys may be missing or have wrong values.")

@@ -29,7 +29,10 @@ import (
 const dataDirHelp = `With --file and --output-data-dir, write one member's data directory from a snapshot file, so
 that etcdutl is not needed. Run this for each member, with the same file and the same
 --initial-cluster, which may have new names and addresses. Only then do the members get the same
-cluster ID. The revision is raised by a billion, and alarms and a downgrade are cleared.
+cluster ID. Alarms and a downgrade are cleared.
+
+The revision is raised by a billion. If the cluster has had a higher revision than that, as after
+an earlier restore, pass the same larger --bump-revision for each member.
 
 The directory must be new, or empty apart from lost+found. When root runs the command, the data
 belongs to the owner of the directory, or of its parent if the directory is new.`
@@ -37,9 +40,10 @@ belongs to the owner of the directory, or of its parent if the directory is new.
 // dataDirOptions are the flags with which save writes a member's data directory.
 type dataDirOptions struct {
 	file, dir, member, initialCluster string
+	bump                              int64
 }
 
-var dataDirFlags = []string{"file", "output-data-dir", "name", "initial-cluster"}
+var dataDirFlags = []string{"file", "output-data-dir", "name", "initial-cluster", "bump-revision"}
 
 // writtenDataDir is the result of save with --output-data-dir.
 type writtenDataDir struct {
@@ -58,6 +62,7 @@ func (d *dataDirOptions) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&d.file, "file", "", "With --output-data-dir: the snapshot file. It may be compressed, or be a member's database file.")
 	flags.StringVar(&d.member, "name", "", "With --output-data-dir: the member's name in --initial-cluster.")
 	flags.StringVar(&d.initialCluster, "initial-cluster", "", "With --output-data-dir: all members, as NAME=PEER_URL,NAME=PEER_URL.")
+	flags.Int64Var(&d.bump, "bump-revision", snapshot.RevisionBump, "With --output-data-dir: how much to add to the file's revision.")
 	addSkipHashCheckFlag(cmd)
 }
 
@@ -74,6 +79,9 @@ func (d dataDirOptions) checkFlags(cmd *cobra.Command, args []string) error {
 		if cmd.Flag(name).Value.String() == "" {
 			return fmt.Errorf("--%s is required to write a data directory from --file", name)
 		}
+	}
+	if d.bump < 1 {
+		return errors.New("--bump-revision must be at least 1")
 	}
 	for _, name := range []string{"output-file", "data-dir", "overwrite", "raw", "snapshot", "revision", "time", "latest"} {
 		if cmd.Flags().Changed(name) {
@@ -120,6 +128,9 @@ func (o *options) saveDataDir(cmd *cobra.Command, d dataDirOptions, args []strin
 		}()
 		err = errors.Join(copyOwner(filepath.Dir(d.dir), d.dir), disk.SyncFolder(filepath.Dir(d.dir)))
 	}
+	if errors.Is(err, fs.ErrNotExist) { // A missing parent may be an unmounted disk.
+		return fmt.Errorf("create --output-data-dir: %w; create or mount %s first", err, filepath.Dir(d.dir))
+	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("create --output-data-dir: %w", err)
 	}
@@ -154,7 +165,7 @@ func (w *workspace) writeDataDir(ctx context.Context, d dataDirOptions, cluster 
 	}
 	screen.Waiting(w.stderr, "Waiting for the data directory to be written")
 	built := filepath.Join(w.dir, "built")
-	found, err := (&snapshot.Worker{SortDir: w.dir}).BuildDataDir(ctx, file.path, built, d.member, cluster)
+	found, err := (&snapshot.Worker{SortDir: w.dir}).BuildDataDir(ctx, file.path, built, d.member, cluster, d.bump)
 	if err != nil {
 		return writtenDataDir{}, fmt.Errorf("%s: %w", d.file, err)
 	}

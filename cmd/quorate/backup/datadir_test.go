@@ -2,12 +2,14 @@ package backup
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/quorate/quorate/guard/rejoin"
@@ -31,7 +33,7 @@ func newDataDirWorld(t *testing.T) *backupWorld {
 
 func TestClusterIDFollowsTheFileAndTheMembers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("writes five data directories")
+		t.Skip("writes six data directories")
 	}
 	w := newDataDirWorld(t)
 	w.says(0, saveMemberA, "Wrote data for member a, with 1 key at revision 1000000002.")
@@ -40,6 +42,7 @@ func TestClusterIDFollowsTheFileAndTheMembers(t *testing.T) {
 		"--name b --initial-cluster b=http://127.0.0.2:1,a=http://127.0.0.1:2,a=http://127.0.0.1:1": true,
 
 		"--file damaged.db --skip-hash-check":    true, // Only its checksum differs.
+		"--bump-revision 5000000000":             false,
 		"--file b.db":                            false,
 		"--initial-cluster a=http://127.0.0.1:1": false,
 	} {
@@ -48,6 +51,31 @@ func TestClusterIDFollowsTheFileAndTheMembers(t *testing.T) {
 		if got := rejoin.ReadDisk("data").ClusterID; (got == first) != wantsSame {
 			t.Errorf("%s: got cluster %s after %s", flags, got, first)
 		}
+	}
+}
+
+func TestDataDirWithAChosenBump(t *testing.T) {
+	newDataDirWorld(t).says(0, saveMemberA+" --bump-revision 5000000000", "at revision 5000000002.")
+}
+
+func TestDataDirRefusesRecordsOnWhichEtcdPanics(t *testing.T) {
+	w := newDataDirWorld(t)
+	plain := sample.Of(t, "/a")
+	for _, c := range []struct{ bucket, key, value, want string }{
+		{"authUsers", "alice", "\x0a\x7falice", `decode "alice" in authUsers`},
+		{"authRoles", "reader", "\x0a\x7freader", `decode "reader" in authRoles`},
+		{"cluster", "clusterVersion", "3.6/0", `the cluster version "3.6/0" is invalid`},
+	} {
+		check(t, errors.Join(os.RemoveAll("data"), os.WriteFile("member.db", plain[:len(plain)-sha256.Size], 0o600)))
+		db, err := bolt.Open("member.db", 0o600, nil)
+		check(t, err)
+		err = db.Update(func(tx *bolt.Tx) error {
+			bucket, err := tx.CreateBucketIfNotExists([]byte(c.bucket))
+			check(t, err)
+			return errors.Join(bucket.Put([]byte("admin"), []byte("\x0a\x05admin")), bucket.Put([]byte(c.key), []byte(c.value)))
+		})
+		check(t, errors.Join(err, db.Close()))
+		w.says(1, saveMemberA+" --file member.db", c.want)
 	}
 }
 
@@ -74,6 +102,7 @@ func TestRefusedDataDirLeavesNothing(t *testing.T) {
 		"hourly":                             "a data directory is written from --file",
 		"--name=":                            "--name is required",
 		"--name c":                           "--name c is not in --initial-cluster, which has a, b",
+		"--bump-revision 0":                  "--bump-revision must be at least 1",
 		"--overwrite":                        "--overwrite cannot be combined",
 		"--revision 2":                       "--revision cannot be combined",
 		"--initial-cluster a=127.0.0.1":      "--initial-cluster must have the form",
@@ -83,7 +112,8 @@ func TestRefusedDataDirLeavesNothing(t *testing.T) {
 		w.says(2, saveMemberA+" "+flags, want)
 	}
 	w.says(2, "save --output-data-dir data --latest"+fromStore, "write that file first with --output-file")
-	w.says(1, saveMemberA+" --output-data-dir data/below", "create --output-data-dir")
+	w.says(1, saveMemberA+" --output-data-dir data/below", "create or mount data first")
+	w.says(1, saveMemberA+" --bump-revision 9223372036854775807", "revision 2 cannot be raised")
 	w.says(1, saveMemberA+" --file damaged.db", "pass --skip-hash-check")
 	if left, _ := filepath.Glob("*"); len(left) != 3 {
 		t.Errorf("files are left: %v", left)
@@ -109,4 +139,5 @@ func TestWrongChecksumIsAcceptedOnRequest(t *testing.T) {
 	w.says(1, "export --file damaged.db", "pass --skip-hash-check")
 	w.gives(0, "x", "", "get", "/a", "--file", "a.db", "--skip-hash-check")
 	w.says(2, "keys hourly --skip-hash-check", "--skip-hash-check applies only to --file")
+	w.says(1, "import hourly damaged.db --skip-hash-check", "unknown flag")
 }

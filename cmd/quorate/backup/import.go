@@ -65,7 +65,6 @@ patch the EtcdBackup, the snapshot is listed at once, and otherwise within 30 mi
 	}
 	cmd.Flags().BoolVar(&file.MemberDatabase, "member-database", false, "Accept the database file of a stopped member (member/snap/db), which may lack the last writes.")
 	cmd.Flags().StringVar(&file.Scratch, "scratch", "", "Directory for a temporary copy of the snapshot. Defaults to the system's temporary directory.")
-	addSkipHashCheckFlag(cmd)
 	o.addFlags(cmd)
 	return cmd
 }
@@ -90,7 +89,6 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the snapshot to be checked, stored and verified")
 	ctx, cancel := progress.WithTimeout(cmd.Context(), importPatience)
 	defer cancel()
-	how.SkipHashCheck = skipsHashCheck(cmd)
 	file, err := stored.OpenFile(ctx, path, how)
 	if errors.Is(err, stored.ErrNoChecksum) {
 		return fmt.Errorf("%w; to import a member's database file, pass --member-database", err)
@@ -107,7 +105,7 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 		Name: snapshot.SnapshotName(now), Time: now, Namespace: namespace, Cluster: b.BackupSpec().ClusterRef.Name, KeyFingerprint: keys.Key.Fingerprint(),
 	}, file.Path)
 	if err != nil {
-		return fmt.Errorf("import %s: %w", path, explainChecksum(progress.Explain(ctx, err)))
+		return fmt.Errorf("import %s: %w", path, progress.Explain(ctx, err))
 	}
 	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the snapshot to be listed")
 	if err := o.awaitListing(cmd.Context(), b, meta.Name); err != nil && isExternal(b) {

@@ -190,6 +190,9 @@ func explainUnpacking(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, zip.ErrFormat) {
 		return fmt.Errorf("the file is truncated, or was changed in transfer: %w", err)
 	}
+	if errors.Is(err, gzip.ErrChecksum) || errors.Is(err, zip.ErrChecksum) {
+		return fmt.Errorf("%w; copy the file again, or if no intact copy exists, unpack it with gunzip -c or unzip -p, and use the output", err)
+	}
 	return err
 }
 

@@ -33,6 +33,12 @@ func zipped(content string, names ...string) string {
 	return out.String()
 }
 
+func withFlippedBit(content string, offset int) string {
+	changed := []byte(content)
+	changed[offset] ^= 1
+	return string(changed)
+}
+
 // openContent opens a file with a scratch directory that must be empty when the test ends.
 func openContent(ctx context.Context, t *testing.T, content string, o FileOptions) (*File, error) {
 	t.Helper()
@@ -107,6 +113,8 @@ func TestOpenFileNamesWhatAFileIsInstead(t *testing.T) {
 		{content: packed[:3], want: "is truncated"},
 		{content: packed[:len(packed)-4], want: "is truncated"},
 		{content: archive[:len(archive)/2], want: "is truncated"},
+		{content: withFlippedBit(packed, len(packed)-6), want: "gunzip -c"},
+		{content: withFlippedBit(archive, strings.LastIndex(archive, "PK\x07\x08")+4), want: "unzip -p"},
 		{content: zipped(plain, "a", "b"), want: "has 2 files"},
 		{content: packed, options: FileOptions{MaxSize: 4096}, want: "has more than"},
 		{content: archive, options: FileOptions{MaxSize: 4096}, want: "has more than"},
