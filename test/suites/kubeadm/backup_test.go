@@ -53,7 +53,7 @@ func TestBackUpAndRestoreKubeadm(t *testing.T) {
 	p.run("n1", p.example(backupPage, "get-a-namespace-back", "sh", "2030-01-02T15:04:05Z", withShop.UTC().Format(time.RFC3339)))
 	p.checkShop("n1")
 
-	acknowledged := p.count(interval + 15*time.Second)
+	acknowledged := p.countUntilAnUploadIsDue()
 	p.destroyEtcd()
 	p.restoreInPlace()
 	p.checkShop("n1")
@@ -100,8 +100,19 @@ func (p *plane) checkShop(node string) {
 	}
 }
 
-// count counts up in a label for a time, and returns when each number was acknowledged.
-func (p *plane) count(duration time.Duration) (acknowledged []time.Time) {
+// countUntilAnUploadIsDue begins just after an upload, and ends shortly before the second next one, when a disaster loses the most.
+func (p *plane) countUntilAnUploadIsDue() (acknowledged []time.Time) {
+	p.awaitRecorded("/test/uploaded")
+	end := time.Now().Add(2*interval - 5*time.Second)
+	p.run("n1", etcdctl+"put /test/after-upload written")
+	acknowledged = p.count(nil, interval+5*time.Second)
+	// The restore takes the best of the stores, which would hide late uploads.
+	p.runOnAll("quorate backup get /test/after-upload --latest" + fromStore)
+	return p.count(acknowledged, time.Until(end))
+}
+
+// count counts up in a label for a time, and appends when each number was acknowledged.
+func (p *plane) count(acknowledged []time.Time, duration time.Duration) []time.Time {
 	ctx, cancel := context.WithTimeout(p.t.Context(), duration)
 	defer cancel()
 	wait.UntilWithContext(ctx, func(context.Context) {
@@ -118,7 +129,7 @@ func (p *plane) destroyEtcd() {
 		p.must(p.Signal(p.t.Context(), node, "etcd", "SIGSTOP"))
 		p.must(p.Signal(p.t.Context(), node, "backup", "SIGKILL"))
 	}
-	p.runOnAll("rm -r /var/lib/etcd/member")
+	p.runOnAll("rm -r /var/lib/etcd/member") // Its parent is a mount point.
 }
 
 func (p *plane) findNewestBackup() (node string) {
@@ -137,12 +148,12 @@ func (p *plane) restoreInPlace() {
 	p.copyFile("etcd.db", newest, nodes...)
 	var clusterIDs []string
 	for _, node := range nodes {
-		command := p.example(restorePage, "2-prepare-the-data-on-every-node", "sh", "\\\n  ", "", "--name node-1", "--name "+node, "node-", "n",
+		script := p.example(restorePage, "2-prepare-the-data-on-every-node", "sh", "\\\n  ", "", "--name node-1", "--name "+node, "node-", "n",
 			"192.0.2.10", p.Address("n1"), "192.0.2.11", p.Address("n2"), "192.0.2.12", p.Address("n3"))
-		if !strings.Contains(printed, command) {
+		if _, command, _ := strings.Cut(script, "\n"); !strings.Contains(printed, command) { // The first line creates the parent.
 			p.t.Errorf("step 1 has not printed %s", command)
 		}
-		clusterIDs = append(clusterIDs, regexp.MustCompile(`cluster ID is \w+`).FindString(p.run(node, command)))
+		clusterIDs = append(clusterIDs, regexp.MustCompile(`cluster ID is \w+`).FindString(p.run(node, script)))
 	}
 	if clusterIDs = slices.Compact(clusterIDs); len(clusterIDs) != 1 || clusterIDs[0] == "" {
 		p.t.Fatalf("want one cluster ID, got %q", clusterIDs)
@@ -175,13 +186,18 @@ func (p *plane) restoreSurvivorToNewMachines() {
 	p.must(err)
 	p.awaitStopped([]string{"n1"}, "etcd")
 	p.run("n1", p.example(restorePage, "use-a-surviving-members-data", "sh"))
-	p.must(p.Kill(ctx, "n1"))
 
+	p.run(first, "install "+p.program+" /usr/local/bin; cp -a "+p.Dir("n1")+"/{pki,survivor.db} .")
+	script := p.example(restorePage, "restore-to-new-machines", "sh", "etcd.db", "survivor.db", "new-1", first, "192.0.2.20", p.Address(first))
+	secondBlock := strings.Index(script, "ls /var/lib/etcd/member")
+	if secondBlock < 0 {
+		p.t.Fatal("the page does not check for the data before kubeadm init")
+	}
+	p.run(first, script[:secondBlock])
+	p.must(p.Kill(ctx, "n1"))
 	p.must(p.PointEndpoint(ctx, first, first))
 	p.must(p.PointEndpoint(ctx, second, first))
-	p.run(first, "install "+p.program+" /usr/local/bin; cp -a "+p.Dir("n1")+"/{pki,survivor.db} .")
-	p.run(first, p.example(restorePage, "restore-to-new-machines", "sh",
-		"etcd.db", "survivor.db", "new-1", first, "192.0.2.20", p.Address(first)))
+	p.run(first, script[secondBlock:])
 	p.run(first, "kubectl delete node n1 n2 n3")
 	p.must(p.Join(ctx, second, first))
 	p.checkVoters(second, 2)

@@ -9,11 +9,15 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -100,7 +104,10 @@ func (p backupPage) save(target string) string {
 
 func (p backupPage) prepareData(target string) {
 	p.Helper()
-	typeLine(p.T, p.environment+p.save(target)+"\nrm etcd.db")
+	example, err := p.restore.Example("2-prepare-the-data-on-every-node", "sh")
+	must(p.T, err)
+	createParent, _, _ := strings.Cut(example, "quorate backup save")
+	typeLine(p.T, p.environment+p.local.Replace(createParent)+p.save(target)+"\nrm etcd.db")
 }
 
 // startWithPreparedData starts a stopped control plane, and returns once the recording has continued.
@@ -188,9 +195,21 @@ func (e *hostedEtcd) followAdvice(t *testing.T) {
 	}
 }
 
+// countInShop counts up in a ConfigMap for a time, and returns when each number was acknowledged.
+func countInShop(t *testing.T, duration time.Duration) (acknowledged []time.Time) {
+	stock := &corev1.ConfigMap{}
+	stock.Namespace, stock.Name = "shop", "stock"
+	wait.UntilWithContext(within(t, duration), func(context.Context) {
+		patch := fmt.Appendf(nil, `{"data":{"count":"%d"}}`, len(acknowledged))
+		must(t, shared.Client.Patch(within(t, time.Minute), stock, client.RawPatch(types.MergePatchType, patch)))
+		acknowledged = append(acknowledged, time.Now())
+	}, 200*time.Millisecond)
+	return acknowledged
+}
+
 // Quorate backs up the control plane that it runs in. That is restored twice: to its latest state, and then
 // to a time in its first history, before its Etcds were scaled out and restored. The control plane only imitates kubeadm's.
-// The suite kubeadm has the real one, and checks how many writes a restore loses.
+// The suite kubeadm has the real one.
 func TestBackUpAControlPlane(t *testing.T) {
 	const exampleTime = "2030-01-02T15:04:05Z"
 	installed(t)
@@ -238,15 +257,23 @@ func TestBackUpAControlPlane(t *testing.T) {
 		e.record(t)
 	}
 
-	page.recordedTime()
-	// The first restore has a new manager. In the second one, the manager survives with its outdated cache.
+	// An upload has just ended, so the disaster comes shortly before the second next one.
+	interval := page.awaitRecorded(time.Now()).Spec.Continuous.Interval.Duration
+	acknowledged := countInShop(t, 2*interval-5*time.Second)
+	// A manager that survives would upload the last changes. The second restore has one, with its outdated cache.
 	for _, pod := range pods(t, "quorate-system", client.MatchingLabels{"app.kubernetes.io/component": "manager"}) {
 		must(t, shared.KillProcess(t.Context(), pod.Spec.NodeName, pod.Status.ContainerStatuses[0].ContainerID))
 	}
 	must(t, shared.StopControlPlane(t.Context()))
-	must(t, os.RemoveAll(filepath.Join(shared.ControlPlaneEtcd().DataDir, "member")))
+	must(t, os.RemoveAll(shared.ControlPlaneEtcd().DataDir))
 	page.prepareData("--latest")
 	page.startWithPreparedData()
+	count, err := strconv.Atoi(kubectl(t, "-n", "shop", "get", "configmap/stock", "-o", "jsonpath={.data.count}"))
+	must(t, err)
+	lost := acknowledged[len(acknowledged)-1].Sub(acknowledged[count])
+	if t.Logf("the writes of the last %.1f s are lost, at an interval of %s", lost.Seconds(), interval); lost > interval+5*time.Second {
+		t.Error("too many writes are lost")
+	}
 	for _, e := range etcds { // These objects are as new as their volumes, so nothing is held.
 		e.identify(t)
 	}
