@@ -77,7 +77,7 @@ packages:
       TestTargetIsLost: 9
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
-  - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 8}}
+  - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 9}}
 
   - {path: test/suites/admission, default: ci, quick: [TestScaleSubresource]}
 
@@ -172,13 +172,16 @@ packages:
   - path: test/suites/model
     default: long
     ci: [TestFixedSeeds]
+    minutes: 3
     alone:
+      TestCommand: 5
       TestCompany: 10
       TestExternalMembersAreReplacedWithoutGap: 4
       TestExternalPasswordAndRestore: 4
       TestExternalWipeBehindManyWrites: 3
       TestLostVolumes: 4
       TestNewSeedsOfExternalClusters: 18
+      TestNewSeedsOfTheCommand: 18
       TestSlowWatch: 2
       TestWritesDuringRestores: 3
     sharded: {tests: [TestNewSeeds], shards: 3, minutes: 18}
@@ -197,11 +200,19 @@ packages:
 
   - {path: test/suites/parity, default: long, minutes: 6}
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 3}
-  - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted, TestSomeRevisionsEqualALiveRead, TestReadingLeavesNothingBehind], minutes: 14}
+  - path: test/suites/snapshots
+    default: long
+    ci:
+      - TestDataDirectoriesStartAsACluster
+      - TestFirstStepOfTheREADME
+      - TestReadingLeavesNothingBehind
+      - TestResealedIsAccepted
+      - TestSomeRevisionsEqualALiveRead
+    minutes: 14
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
-  - {path: test/suites/etcdclient, default: long, ci: [TestConnectionMistakesWithFlags, TestConnectionMistakesInAStatus], minutes: 1}
+  - {path: test/suites/etcdclient, default: long, ci: [TestConnectionMistakesOfTheCommand, TestConnectionMistakesInAStatus], minutes: 1}
   - {path: test/suites/released, default: ci, long: [TestReleasedManagerRefusesATarget], minutes: 3}
   - {path: test/suites/gitops, default: ci}
   - {path: test/cmd/up, default: ci}
