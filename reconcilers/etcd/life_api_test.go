@@ -47,6 +47,8 @@ type apiStore struct {
 	podErr error
 	// forbiddenForVolumes is the verb, get or patch, that is refused for PersistentVolumes.
 	forbiddenForVolumes string
+	// updatePolicy, if it is set, returns why Apply or Patch is forbidden for an existing object.
+	updatePolicy func(old, next client.Object) error
 	// spareNodes are listed as long as no Node is stored.
 	spareNodes func() []corev1.Node
 	// writing is held by Create and Delete, which the reconciler calls for several pods at once.
@@ -204,6 +206,9 @@ func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _
 	if err != nil {
 		return err
 	}
+	if err := s.admitUpdate(have, o); err != nil {
+		return err
+	}
 	if claim, ok := o.(*corev1.PersistentVolumeClaim); ok {
 		stored := have.(*corev1.PersistentVolumeClaim)
 		if s.noExpansion && !equality.Semantic.DeepEqual(claim.Spec.Resources, stored.Spec.Resources) {
@@ -227,6 +232,15 @@ func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _
 	have.SetAnnotations(o.GetAnnotations())
 	put(s, have)
 	return s.Get(ctx, client.ObjectKeyFromObject(o), o)
+}
+
+func (s *apiStore) admitUpdate(old, next client.Object) error {
+	if s.updatePolicy != nil {
+		if err := s.updatePolicy(old, next); err != nil {
+			return apierrors.NewForbidden(schema.GroupResource{}, old.GetName(), err)
+		}
+	}
+	return nil
 }
 
 func (s *apiStore) current(o client.Object) (client.Object, error) {
@@ -286,6 +300,9 @@ func (s *apiStore) Apply(_ context.Context, a runtime.ApplyConfiguration, given 
 	}
 	have, exists := s.objects[keyOf(wanted, wanted.GetName())]
 	if exists {
+		if err := s.admitUpdate(have, wanted); err != nil {
+			return err
+		}
 		wanted.SetUID(have.GetUID())
 		wanted.SetDeletionTimestamp(have.GetDeletionTimestamp())
 		wanted.SetCreationTimestamp(have.GetCreationTimestamp())

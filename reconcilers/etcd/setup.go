@@ -70,9 +70,10 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		Named("etcd").
 		For(&v1alpha1.Etcd{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
 		Owns(&appsv1.StatefulSet{}).
-		Owns(&corev1.Service{}).
-		Owns(&corev1.ConfigMap{}).
-		Owns(&corev1.ServiceAccount{}).
+		// Adopted objects of these three kinds may have no owner.
+		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(instance)).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(instance)).
+		Watches(&corev1.ServiceAccount{}, handler.EnqueueRequestsFromMapFunc(instance)).
 		Owns(&policyv1.PodDisruptionBudget{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(instance)).
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(instance))
@@ -87,7 +88,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 	return workers.Complete(b, reconcile.Func(r.reconcileUnlessOversized), "Etcds")
 }
 
-// instance is the Etcd that a pod or a claim belongs to, by its label.
+// instance is the Etcd that an object belongs to, by its label.
 func instance(_ context.Context, o client.Object) []reconcile.Request {
 	name := o.GetLabels()[render.LabelInstance]
 	if name == "" {

@@ -62,22 +62,9 @@ type Applier struct {
 // the last call costs no request.
 func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool, _ error) {
 	what := wanted.GetObjectKind().GroupVersionKind().Kind + " " + wanted.GetName()
-	current := reflect.New(reflect.TypeOf(wanted).Elem()).Interface().(client.Object)
-	var from client.Reader = a.Client
-	if _, uncached := wanted.(*networkingv1.NetworkPolicy); uncached { // Few Etcds have one, and a watch would need more permissions.
-		from = a.Live
-	}
-	err := from.Get(ctx, client.ObjectKeyFromObject(wanted), current)
-	if apierrors.IsNotFound(err) { // The cache has only objects with our labels.
-		err = a.Live.Get(ctx, client.ObjectKeyFromObject(wanted), current)
-	}
-	if client.IgnoreNotFound(err) != nil {
+	current, err := a.read(ctx, wanted)
+	if err != nil {
 		return false, fmt.Errorf("get %s: %w", what, err)
-	}
-	if err == nil && !a.State.Owns(current) {
-		if err := a.checkAdoption(ctx, current); err != nil {
-			return false, fmt.Errorf("%s: %w", what, err)
-		}
 	}
 	content, err := json.Marshal(wanted) // Most calls end at this hash, and the conversion below costs several times as much.
 	if err != nil {
@@ -87,20 +74,50 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 	if before != "" && a.Memory[what] == hash+before {
 		return false, nil
 	}
-	body, err := toApplyBody(wanted)
-	if err != nil {
-		return false, fmt.Errorf("convert %s: %w", what, err)
+	if err := a.checkAdoption(ctx, current); err != nil {
+		return false, fmt.Errorf("%s: %w", what, err)
 	}
 	if a.State.Set != nil && movesSidecar(a.State.Set, wanted) { // The cached one is trimmed.
 		if err := a.takeOverTemplate(ctx, client.ObjectKeyFromObject(wanted)); err != nil {
 			return false, fmt.Errorf("take over the fields of %s: %w", what, err)
 		}
 	}
-	if err := a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), fieldOwner, client.ForceOwnership); err != nil {
+	after, err := a.send(ctx, current, wanted)
+	if err != nil {
 		return false, fmt.Errorf("apply %s: %w", what, err)
 	}
-	a.Memory[what] = hash + body.GetResourceVersion()
-	return body.GetResourceVersion() != before, nil
+	a.Memory[what] = hash + after
+	return after != before, nil
+}
+
+// read returns an empty object if none has the kind and the name of wanted.
+func (a *Applier) read(ctx context.Context, wanted client.Object) (client.Object, error) {
+	current := reflect.New(reflect.TypeOf(wanted).Elem()).Interface().(client.Object)
+	var from client.Reader = a.Client
+	if _, uncached := wanted.(*networkingv1.NetworkPolicy); uncached { // Few Etcds have one, and a watch would need more permissions.
+		from = a.Live
+	}
+	err := from.Get(ctx, client.ObjectKeyFromObject(wanted), current)
+	if apierrors.IsNotFound(err) { // The cache has only objects with our labels.
+		err = a.Live.Get(ctx, client.ObjectKeyFromObject(wanted), current)
+	}
+	return current, client.IgnoreNotFound(err)
+}
+
+// send returns the new resource version. An orphan keeps its owners if changing them is forbidden: the admission plugin
+// OwnerReferencesPermissionEnforcement, which OpenShift enables, allows that only with the permission to delete the object.
+func (a *Applier) send(ctx context.Context, current, wanted client.Object, options ...client.ApplyOption) (version string, _ error) {
+	body, err := toApplyBody(wanted)
+	if err != nil {
+		return "", err
+	}
+	options = append(options, fieldOwner, client.ForceOwnership)
+	err = a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), options...)
+	if apierrors.IsForbidden(err) && a.State.IsOrphan(current) {
+		body.SetOwnerReferences(nil)
+		err = a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), options...)
+	}
+	return body.GetResourceVersion(), err
 }
 
 // movesSidecar reports whether a StatefulSet has the sidecar among its init containers, and is to lose it there.
@@ -136,9 +153,12 @@ func (a *Applier) takeOverTemplate(ctx context.Context, key client.ObjectKey) er
 	return a.Client.Patch(ctx, taken, cycle.Unchanged(live))
 }
 
-// checkAdoption returns an error unless the Etcd may become the owner of an object. It reads the Etcd
+// checkAdoption returns an error unless the Etcd is or may become the owner of an object. It reads the Etcd
 // again: a deletion that orphans the objects may have begun, and a new owner reference would undo that.
 func (a *Applier) checkAdoption(ctx context.Context, o client.Object) error {
+	if o.GetResourceVersion() == "" || a.State.Owns(o) {
+		return nil
+	}
 	if !a.State.IsOrphan(o) {
 		return state.ErrForeign
 	}
@@ -163,11 +183,15 @@ func (a *Applier) ApplyConfigMap(ctx context.Context) (changed bool, _ error) {
 
 // DryRun returns the error that applying an object would give.
 func (a *Applier) DryRun(ctx context.Context, wanted client.Object) error {
-	body, err := toApplyBody(wanted)
+	current, err := a.read(ctx, wanted)
 	if err != nil {
 		return err
 	}
-	return a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), fieldOwner, client.ForceOwnership, client.DryRunAll)
+	if err := a.checkAdoption(ctx, current); err != nil {
+		return err
+	}
+	_, err = a.send(ctx, current, wanted, client.DryRunAll)
+	return err
 }
 
 // toApplyBody strips status and creationTimestamp, which the controller must not own.

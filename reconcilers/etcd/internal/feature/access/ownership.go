@@ -20,12 +20,24 @@ import (
 // labelVeleroRestore is on every object that Velero has restored, also into another namespace.
 const labelVeleroRestore = "velero.io/restore-name"
 
+// annotationOwnerUID stands in for the owner reference of an adopted Secret whose owners the manager may not change.
+const annotationOwnerUID = "quorate.dev/owner-uid"
+
+// isControlled reports whether the Etcd has created or adopted a Secret.
+func isControlled(s *state.Observed, secret *corev1.Secret) bool {
+	if uid, isSet := secret.Annotations[annotationOwnerUID]; isSet && metav1.GetControllerOfNoCopy(secret) == nil {
+		return uid == string(s.Etcd.UID)
+	}
+	return s.Owns(secret)
+}
+
 // isOwn reports whether the Etcd may use and overwrite a Secret. hasEvidence counts only if no other Etcd controls it.
 func isOwn(s *state.Observed, secret *corev1.Secret, hasEvidence bool) bool {
 	if owner := metav1.GetControllerOfNoCopy(secret); owner != nil && owner.Name != s.Etcd.Name {
 		return false
 	}
-	return hasEvidence || s.Owns(secret) || len(secret.Data) == 0 || secret.Annotations[v1alpha1.AnnotationAdoptSecret] == s.Etcd.Namespace
+	return hasEvidence || isControlled(s, secret) || len(secret.Data) == 0 ||
+		secret.Annotations[v1alpha1.AnnotationAdoptSecret] == s.Etcd.Namespace
 }
 
 // isOwnTokenKey accepts a key that the members already have. A released version has not recorded which one that is.

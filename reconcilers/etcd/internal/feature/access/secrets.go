@@ -281,8 +281,8 @@ var (
 )
 
 // write also adopts the Secret of an earlier Etcd with this name, so that its clients keep working.
+// wanted is a changed copy of current.
 func (r *Reconciler) write(ctx context.Context, current, wanted *corev1.Secret, isOwn bool) (err error) {
-	wanted.OwnerReferences = r.State.Names.Meta("").OwnerReferences
 	switch {
 	case current.Type != v1alpha1.SecretType:
 		err = errOtherType
@@ -290,7 +290,9 @@ func (r *Reconciler) write(ctx context.Context, current, wanted *corev1.Secret, 
 		err = errForeign
 	case current.ResourceVersion == "":
 		err = r.Client.Create(ctx, wanted)
-	case !r.State.Owns(current) || !maps.EqualFunc(current.Data, wanted.Data, bytes.Equal) || !maps.Equal(current.Annotations, wanted.Annotations):
+	case !isControlled(r.State, current):
+		err = r.adopt(ctx, current, wanted)
+	case !maps.EqualFunc(current.Data, wanted.Data, bytes.Equal) || !maps.Equal(current.Annotations, wanted.Annotations):
 		err = r.Client.Patch(ctx, wanted, cycle.Unchanged(current))
 	}
 	if err != nil {
@@ -298,4 +300,17 @@ func (r *Reconciler) write(ctx context.Context, current, wanted *corev1.Secret, 
 	}
 	r.Remote.Remember(wanted)
 	return nil
+}
+
+// adopt leaves the owners as they are if changing them is forbidden, as on OpenShift, where that needs the permission
+// to delete Secrets. A Secret that a deleted Etcd still controls is of no use then, because Kubernetes is about to delete it.
+func (r *Reconciler) adopt(ctx context.Context, current, wanted *corev1.Secret) error {
+	wanted.OwnerReferences = r.State.Names.Meta("").OwnerReferences
+	err := r.Client.Patch(ctx, wanted, cycle.Unchanged(current))
+	if !apierrors.IsForbidden(err) || metav1.GetControllerOfNoCopy(current) != nil {
+		return err
+	}
+	wanted.OwnerReferences = current.OwnerReferences
+	metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, annotationOwnerUID, string(r.State.Etcd.UID))
+	return r.Client.Patch(ctx, wanted, cycle.Unchanged(current))
 }

@@ -153,7 +153,7 @@ func (r *Reconciler) emptyRemovedUsers(ctx context.Context) (err error) {
 			return false
 		}
 		current, failed := r.read(ctx, s.Names.UserSecret(name))
-		if failed == nil && len(current.Data) > 0 && s.Owns(current) {
+		if failed == nil && len(current.Data) > 0 && isControlled(s, current) {
 			emptied := current.DeepCopy()
 			emptied.Data = nil
 			failed = client.IgnoreNotFound(r.write(ctx, current, emptied, true))
