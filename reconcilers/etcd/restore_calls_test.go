@@ -282,6 +282,12 @@ func TestFailedCallHidesNoObstacle(t *testing.T) {
 		"a policy forbids the pod": {failingSeededRestore, func(r *failingRestore) {
 			r.apiStore.podErr = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("a policy forbids the pod"))
 		}},
+		"a policy forbids other data": {failingSeededRestore, (*failingRestore).freezeConfigMap},
+		"is not controlled by this Etcd": {failingRecovery, func(r *failingRestore) {
+			config := one[*corev1.ConfigMap](r.apiStore, r.names.ConfigMap())
+			config.OwnerReferences[0].UID = "another"
+			put(r.apiStore, config)
+		}},
 		"can regain its quorum": {failingRecovery, func(r *failingRestore) {
 			*r.diskOf(2) = played{member: 2, cluster: r.cluster, frozenPod: r.pod(2).UID}
 		}},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -159,6 +160,30 @@ func TestRestoreWaitsForItsPods(t *testing.T) {
 		l.fatal("the writes are stopped")
 	}
 	l.apiStore.podErr, op.Spec.Restore.WithoutUndo = nil, true
+	l.reconcileRestore(restoreTakes)
+	l.wantPhase(op, v1alpha1.PhaseCompleted, "")
+}
+
+// freezeConfigMap adds a policy that admits only those updates of the ConfigMap that leave its data as it is.
+func (l *life) freezeConfigMap() {
+	l.apiStore.updatePolicy = func(old, next client.Object) error {
+		if config, ok := old.(*corev1.ConfigMap); ok && !maps.Equal(config.Data, next.(*corev1.ConfigMap).Data) {
+			return errors.New("a policy forbids other data")
+		}
+		return nil
+	}
+}
+
+func TestRestoreWaitsForItsConfigMapDespiteAWaiver(t *testing.T) {
+	l := settledLife(t, 3)
+	check := l.unchanged(0, 1, 2)
+	l.freezeConfigMap()
+	metav1.SetMetaDataAnnotation(&l.etcd().ObjectMeta, v1alpha1.AnnotationSkipRestartCheck, "true")
+	op := l.restore(l.withBackup().add(1, nil))
+	l.reconcileRestore(2 * time.Minute)
+	l.wantPhase(op, v1alpha1.PhasePending, "cannot update ConfigMap main-guard")
+	check()
+	l.apiStore.updatePolicy = nil
 	l.reconcileRestore(restoreTakes)
 	l.wantPhase(op, v1alpha1.PhaseCompleted, "")
 }

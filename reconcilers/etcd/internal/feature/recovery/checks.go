@@ -128,7 +128,26 @@ func (c checks) checkSuccessors(ctx context.Context) replacing.Result {
 	if obstacle := c.stopObstacle(ctx, c.staging() == replacing.StagingComplete); obstacle != nil {
 		return stalled(v1alpha1.ReasonRestartBlocked, obstacle.Text, "a new pod might not start: "+obstacle.Cause)
 	}
-	return done
+	return c.checkConfigMap(ctx)
+}
+
+// checkConfigMap stalls unless the agents can be told of the new cluster. A refusal cannot be waived, because no member
+// would start after the commit.
+func (c checks) checkConfigMap(ctx context.Context) replacing.Result {
+	wanted, err := desired.ConfigMap(c.State, nil)
+	if err == nil {
+		wanted.Data[render.ConfigKey] += "\n" // A policy may admit an update that changes nothing.
+		err = c.Apply.DryRun(ctx, wanted)
+	}
+	if err == nil {
+		return done
+	}
+	cause := fmt.Sprintf("a new pod might not start: Quorate cannot update ConfigMap %s: %s",
+		c.State.Names.ConfigMap(), strings.TrimSuffix(conditions.OneLine(err), "."))
+	if !state.IsRefusal(err) {
+		return c.inconclusive(cause)
+	}
+	return stalled(v1alpha1.ReasonRestartBlocked, "Waiting to stop the members, because "+cause+".", cause)
 }
 
 // checkTemplate fails while a rolling update has stopped at a pod that does not start. A restore would
