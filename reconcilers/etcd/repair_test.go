@@ -302,6 +302,11 @@ func TestVolumeOnAnAbsentNode(t *testing.T) {
 			l.addNode("tainted", corev1.ConditionTrue).Spec.Taints = []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}
 			l.pod(0).Spec.NodeName = l.addNode("taken", corev1.ConditionTrue).Name
 		}, "no other node can run it"},
+		"an autoscaler": {corev1.LabelHostname, func(l *life) { l.addNode("off", corev1.ConditionUnknown) }, "skip-restart-check=true"},
+		"an autoscaler and a waiver": {corev1.LabelHostname, func(l *life) {
+			l.addNode("off", corev1.ConditionUnknown)
+			metav1.SetMetaDataAnnotation(&l.etcd().ObjectMeta, v1alpha1.AnnotationSkipRestartCheck, "true")
+		}, ""},
 		"the node is only off": {corev1.LabelHostname, func(l *life) {
 			l.addNode("free", corev1.ConditionTrue)
 			l.addNode("lost", corev1.ConditionUnknown)

@@ -40,6 +40,9 @@ type facts struct {
 	// nodeAbsentFor is negative if the volume's Node exists, or the volume is not tied to one.
 	nodeAbsentFor time.Duration
 	hasFreeNode   bool
+	// expectsNode is set once a person has run waiveCommand. An autoscaler adds no node for a pod whose volume ties it to another one.
+	expectsNode  bool
+	waiveCommand string
 	// restarted is set if a repair has restarted the member since it became unhealthy.
 	restarted bool
 	// needsThisLeader is set for a learner if only the leader can send the data that was chosen in a dispute.
@@ -132,8 +135,9 @@ func (f facts) decideAbsentNode() decision {
 	case !f.enabled: // act gives the command.
 	case f.nodeAbsentFor < f.deadline:
 		return wait("%s. Quorate will replace the member once the Node has been absent for %s.", problem, f.deadline)
-	case !f.hasFreeNode:
-		return decision{needsPerson: true, text: problem + ", and no other node can run it. Add a node, and Quorate replaces the member."}
+	case !f.hasFreeNode && !f.expectsNode:
+		return decision{needsPerson: true, text: problem + ", and no other node can run it. Add a node, and Quorate replaces the member. " +
+			"If an autoscaler will add a node for the new pod, run: " + f.waiveCommand}
 	case f.unhealthyFor < f.deadline:
 		return wait("%s. Quorate repairs one member at a time.", problem)
 	}
