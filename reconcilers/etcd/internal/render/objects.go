@@ -191,6 +191,9 @@ func StagingPod(p Params, job seed.Job, ordinal int, node, seLinuxLevel, identit
 	if seLinuxLevel != "" { // The runtime would relabel the volume with another level, and lock the member out of its files.
 		pod.Spec.SecurityContext.SELinuxOptions = &corev1.SELinuxOptions{Level: seLinuxLevel}
 	}
+	if strings.HasPrefix(pod.Spec.PriorityClassName, "system-") { // The kubelet itself would preempt other pods for a critical one.
+		pod.Spec.PriorityClassName = ""
+	}
 	pod.Name, pod.Spec.NodeName = p.StagingPod(ordinal), node
 	pod.Spec.Affinity, pod.Spec.TopologySpreadConstraints, pod.Spec.NodeSelector = nil, nil, nil
 	pod.Spec.RestartPolicy = corev1.RestartPolicyNever // A new container would delete data that the controller counts on.

@@ -198,3 +198,12 @@ func TestSeedPodKeepsNoMemberOffItsNode(t *testing.T) {
 		t.Errorf("got the anti-affinity %v, want none", got)
 	}
 }
+
+func TestStagingPodIsNeverCritical(t *testing.T) {
+	for class, want := range map[string]string{"system-cluster-critical": "", "system-node-critical": "", "databases": "databases"} {
+		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Pod: &v1alpha1.PodSettings{PriorityClassName: class}}}
+		if got := StagingPod(Params{Names: Names{e}}, seed.Job{}, 0, "node", "", "").Spec.PriorityClassName; got != want {
+			t.Errorf("beside members of class %s, the pod has class %q, want %q", class, got, want)
+		}
+	}
+}
