@@ -114,9 +114,13 @@ func memberProblem(s *state.Observed, pod *corev1.Pod) Problem {
 }
 
 // isNodeNotReady needs no Node. When a node stops reporting, the node lifecycle controller sets Ready
-// of its pods to False and leaves ContainersReady True. A kubelet does that only for a readiness gate.
+// of its pods to False and leaves ContainersReady True. A kubelet does that only for a readiness gate, and gives
+// that as the reason. The gate itself proves nothing, because its controller changes it without the kubelet.
 func isNodeNotReady(pod *corev1.Pod) bool {
-	return !conditions.IsPodReady(pod) && len(pod.Spec.ReadinessGates) == 0 && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+	awaitsGate := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Reason == "ReadinessGatesNotReady"
+	})
+	return !conditions.IsPodReady(pod) && !awaitsGate && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.ContainersReady && c.Status == corev1.ConditionTrue
 	})
 }

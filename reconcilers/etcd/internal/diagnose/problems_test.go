@@ -22,3 +22,27 @@ func TestRemovedSourceMembersSuggestNoRecovery(t *testing.T) {
 		}
 	}
 }
+
+func TestLostNodeWithAReadinessGate(t *testing.T) {
+	const gate = "example.com/load-balancer"
+	for name, c := range map[string]struct {
+		gate   corev1.ConditionStatus
+		reason string
+		isLost bool
+	}{
+		"the node is lost":                    {corev1.ConditionTrue, "", true},
+		"the load balancer has seen the loss": {corev1.ConditionFalse, "", true},
+		"the gate is closed":                  {corev1.ConditionFalse, "ReadinessGatesNotReady", false},
+		"the gate has just opened":            {corev1.ConditionTrue, "ReadinessGatesNotReady", false},
+	} {
+		pod := &corev1.Pod{Spec: corev1.PodSpec{ReadinessGates: []corev1.PodReadinessGate{{ConditionType: gate}}}}
+		pod.Status.Conditions = []corev1.PodCondition{
+			{Type: gate, Status: c.gate},
+			{Type: corev1.PodReady, Status: corev1.ConditionFalse, Reason: c.reason},
+			{Type: corev1.ContainersReady, Status: corev1.ConditionTrue},
+		}
+		if got := isNodeNotReady(pod); got != c.isLost {
+			t.Errorf("%s: got %t, want %t", name, got, c.isLost)
+		}
+	}
+}
