@@ -121,10 +121,10 @@ func (g *Gate) backups(ctx context.Context, act types.NamespacedName) (backups [
 	known := maps.Clone(g.stores)
 	g.mu.Unlock()
 	var remaining []v1alpha1.TalosEtcdBackup // of the known ones
-	isFirst := true
+	isFirst, seen := true, g.line.revision()
 	err := EachBackupPage(ctx, g.live, func(page *v1alpha1.TalosEtcdBackupList) bool {
 		// Later pages repeat the revision, which another list may have passed by then.
-		if isFirst && g.line.Rewound(page.ResourceVersion) {
+		if isFirst && g.line.rewoundSince(seen, page.ResourceVersion) {
 			g.log.Info("the API server's etcd was restored; checking all backup stores again", "revision", page.ResourceVersion)
 			g.forget()
 		}
@@ -320,17 +320,30 @@ type Timeline struct {
 
 // Rewound takes the resource version of a list that was read from the API server itself,
 // and reports whether the list before it was of another timeline. One that is no number, as
-// of an API server without etcd, tells nothing.
+// of an API server without etcd, tells nothing. The lists must not overlap in time.
 func (t *Timeline) Rewound(resourceVersion string) bool {
+	return t.rewoundSince(t.revision(), resourceVersion)
+}
+
+func (t *Timeline) revision() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.at
+}
+
+// rewoundSince is Rewound for lists that may overtake each other. seen is the revision from before the list was requested.
+func (t *Timeline) rewoundSince(seen uint64, resourceVersion string) bool {
 	is, err := strconv.ParseUint(resourceVersion, 10, 64)
 	if err != nil {
 		return false
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	was := t.at
-	t.at = is
-	return was > 0 && (is < was || HasLeapt(strconv.FormatUint(was, 10), resourceVersion))
+	isRewound := is < seen || t.at > 0 && HasLeapt(strconv.FormatUint(t.at, 10), resourceVersion)
+	if isRewound || is > t.at {
+		t.at = is
+	}
+	return isRewound
 }
 
 // Below reports whether the resource version of a list shows that the API server's etcd has

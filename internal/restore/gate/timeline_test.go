@@ -57,3 +57,24 @@ func TestRewindWithinATerm(t *testing.T) {
 		w.asks("nightly", 3+2*n)
 	}
 }
+
+func TestOvertakenListIsNoRewind(t *testing.T) {
+	w := newWorld(t, backup("nightly", "factory"))
+	revisions := []string{"99", "100", "102", "101"}
+	w.gate.live = interceptor.NewClient(w.api, interceptor.Funcs{
+		List: func(ctx context.Context, api client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+			err := api.List(ctx, list, opts...)
+			list.SetResourceVersion(revisions[0])
+			revisions = revisions[1:]
+			if list.GetResourceVersion() == "100" { // Another worker's list starts later, and returns first.
+				w.waits("factory", "")
+			}
+			return err
+		},
+	})
+	w.waits("factory", "")
+	w.waits("factory", "")
+	w.asks("nightly", 1)
+	w.waits("factory", "") // This list starts after revision 102 was seen, so 101 is a rewind.
+	w.asks("nightly", 2)
+}
