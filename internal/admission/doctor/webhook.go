@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/internal/admission/components"
@@ -116,6 +117,11 @@ func judgeSettings(e admissionregistrationv1.ValidatingWebhook) []Finding {
 
 func judgeSelectors(e admissionregistrationv1.ValidatingWebhook) []Finding {
 	var findings []Finding
+	if names := excludedByName(e.NamespaceSelector); len(names) > 0 {
+		findings = append(findings, Finding{Warning, e.Name + " is not called in these namespaces: " + strings.Join(names, ", "),
+			"Keep Quorate's resources out of these namespaces, or remove the namespaceSelector if your platform allows that."})
+		e.NamespaceSelector = nil
+	}
 	for _, s := range []struct {
 		name     string
 		selector *metav1.LabelSelector
@@ -126,4 +132,19 @@ func judgeSelectors(e admissionregistrationv1.ValidatingWebhook) []Finding {
 		}
 	}
 	return findings
+}
+
+// excludedByName returns the namespaces that a selector excludes by their names, or nil if it does anything else.
+// A platform may add such a selector, and nobody can change the label with a namespace's name.
+func excludedByName(selector *metav1.LabelSelector) (names []string) {
+	if selector == nil || len(selector.MatchLabels) > 0 {
+		return nil
+	}
+	for _, e := range selector.MatchExpressions {
+		if e.Key != corev1.LabelMetadataName || e.Operator != metav1.LabelSelectorOpNotIn {
+			return nil
+		}
+		names = append(names, e.Values...)
+	}
+	return names
 }

@@ -7,6 +7,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/cel"
@@ -61,6 +62,13 @@ func TestJudgeWebhook(t *testing.T) {
 			w.MatchConditions = []admissionregistrationv1.MatchCondition{{Name: "x", Expression: expression}}
 		}
 	}
+	namespaces := func(selector string) func(*admissionregistrationv1.ValidatingWebhook) {
+		return func(w *admissionregistrationv1.ValidatingWebhook) {
+			w.NamespaceSelector = decode[metav1.LabelSelector](t, selector)
+		}
+	}
+	const byName = "{key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, platform]}"
+	const bypassed = "gate.quorate.dev sets namespaceSelector, so anyone who can set labels can bypass the webhook"
 	failed := func(seen ...string) []Finding {
 		var all []Finding
 		for _, s := range seen {
@@ -93,6 +101,11 @@ func TestJudgeWebhook(t *testing.T) {
 		{"namespaces left out", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.NamespaceSelector = decode[admissionregistrationv1.ValidatingWebhook](t, "namespaceSelector: {matchExpressions: [{key: gate, operator: NotIn, values: [off]}]}").NamespaceSelector
 		}, failed("gate.quorate.dev sets namespaceSelector, so anyone who can set labels can bypass the webhook")},
+		{"namespaces left out by name", namespaces("matchExpressions: [" + byName + "]"), []Finding{{Warning,
+			"gate.quorate.dev is not called in these namespaces: kube-system, platform",
+			"Keep Quorate's resources out of these namespaces, or remove the namespaceSelector if your platform allows that."}}},
+		{"by name and by an expression", namespaces("matchExpressions: [" + byName + ", {key: gate, operator: Exists}]"), failed(bypassed)},
+		{"by name and by a label", namespaces("{matchLabels: {gate: closed}, matchExpressions: [" + byName + "]}"), failed(bypassed)},
 		{"objects chosen", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.ObjectSelector = decode[admissionregistrationv1.ValidatingWebhook](t, "objectSelector: {matchLabels: {gate: on-it}}").ObjectSelector
 		}, failed("gate.quorate.dev sets objectSelector, so anyone who can set labels can bypass the webhook")},
