@@ -276,7 +276,7 @@ func (l *life) provision(claim *corev1.PersistentVolumeClaim) {
 	}
 	claim.Status.Phase = corev1.ClaimPending
 	if slices.Contains(classes, *claim.Spec.StorageClassName) {
-		claim.Status.Phase, claim.Spec.VolumeName = corev1.ClaimBound, "volume"
+		claim.Status.Phase, claim.Spec.VolumeName = corev1.ClaimBound, cmp.Or(claim.Spec.VolumeName, "volume")
 		claim.Status.Capacity = claim.Spec.Resources.Requests
 	}
 	put(l.apiStore, claim)

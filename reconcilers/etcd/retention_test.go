@@ -5,10 +5,13 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -118,6 +121,60 @@ func TestEmptyPVCMakesWayForTheRetainedVolume(t *testing.T) {
 	s.step()
 	if volume, claim := s.step(); claim == nil || claim.Spec.VolumeName != "disk" || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
 		t.Errorf("the PVC is %+v, and the volume is %+v", claim, volume.Spec)
+	}
+}
+
+// loseRaceForPVC leaves the only member with a new, empty PVC from the StatefulSet, and its data on the returned volume.
+func (l *life) loseRaceForPVC() *corev1.PersistentVolume {
+	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"}, Spec: corev1.PersistentVolumeSpec{
+		Capacity: l.claim(0).Spec.Resources.Requests.DeepCopy(), StorageClassName: classes[0],
+		ClaimRef: &corev1.ObjectReference{Namespace: "plant", Name: l.claim(0).Name, UID: l.claim(0).UID},
+	}}
+	put(l.apiStore, volume)
+	l.etcd().Status.RetainedVolumes = []v1alpha1.RetainedVolume{{Member: "main-0", Volume: volume.Name, ReclaimPolicy: "Delete"}}
+	l.r.Recovery = true
+	l.drop(l.pod(0))
+	l.drop(l.claim(0))
+	l.kubernetes()
+	return volume
+}
+
+func TestRetainedVolumeThatFitsTheStatefulSet(t *testing.T) {
+	l := settledLife(t, 1)
+	l.loseRaceForPVC()
+	if l.reconcileOnly(1); l.claim(0).DeletionTimestamp.IsZero() {
+		l.fatal("the empty PVC was not deleted")
+	}
+}
+
+func TestRetainedVolumeThatDoesNotFitTheStatefulSet(t *testing.T) {
+	for mismatch, change := range map[string]func(*corev1.PersistentVolumeSpec){
+		"is smaller":            func(v *corev1.PersistentVolumeSpec) { v.Capacity[corev1.ResourceStorage] = resource.MustParse("100Mi") },
+		"VolumeAttributesClass": func(v *corev1.PersistentVolumeSpec) { v.VolumeAttributesClassName = new("fast") },
+	} {
+		t.Run(mismatch, func(t *testing.T) {
+			l := settledLife(t, 1)
+			data, volume := l.diskOf(0), l.loseRaceForPVC()
+			change(&volume.Spec)
+			empty := l.claim(0).UID
+			if l.passFor(time.Minute); l.claim(0).UID != empty {
+				l.fatal("the PVC was deleted, although the next one cannot get the volume either")
+			}
+			l.wantStatus(mismatch, "kubectl delete -n plant statefulset/main --cascade=orphan", "spec.paused to false")
+
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true })
+			l.mustDelete(one[*appsv1.StatefulSet](l.apiStore, "main"))
+			l.passFor(time.Minute)
+			claim := l.claim(0)
+			if claim.Spec.VolumeName != volume.Name || !ptr.Equal(claim.Spec.VolumeAttributesClassName, volume.Spec.VolumeAttributesClassName) {
+				t.Fatalf("after the remedy, the PVC is %+v", claim.Spec)
+			}
+			volume.Spec.ClaimRef.UID, l.disks[string(claim.UID)] = claim.UID, data
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = false })
+			if l.passFor(2 * time.Minute); !l.quorate() || len(l.etcd().Status.RetainedVolumes) > 0 {
+				l.fatal("the member has not started with its data")
+			}
+		})
 	}
 }
 

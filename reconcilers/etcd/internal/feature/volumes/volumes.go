@@ -9,9 +9,11 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
@@ -201,7 +203,11 @@ func (r *Reconciler) rebind(ctx context.Context, volume *corev1.PersistentVolume
 	if pvc == nil {
 		return r.createPVCFor(ctx, volume, ordinal)
 	}
-	// The StatefulSet was faster, and its PVC got a new volume. The next PVC gets the reserved one.
+	// The StatefulSet was faster, and its PVC got a new volume. Its next PVC gets the reserved one only if that fits.
+	if why := whyUnfit(volume, pvc); why != "" && ordinal < r.State.SetReplicas() {
+		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, describeUnfit(r.State.Names, ordinal, volume.Name, why))
+		return nil
+	}
 	if !pvc.DeletionTimestamp.IsZero() || r.Remote.Disk(ctx, ordinal).State != v1alpha1.DiskEmpty {
 		return nil
 	}
@@ -215,9 +221,32 @@ func (r *Reconciler) rebind(ctx context.Context, volume *corev1.PersistentVolume
 	return action.DeletePod(ctx, r.State.Pod(ordinal))
 }
 
+// whyUnfit says why Kubernetes ignores a volume's reservation for a PVC like this one, or is empty. A PVC that names
+// the volume is bound in any case.
+func whyUnfit(volume *corev1.PersistentVolume, pvc *corev1.PersistentVolumeClaim) string {
+	switch {
+	case volume.Spec.Capacity.Storage().Cmp(*pvc.Spec.Resources.Requests.Storage()) < 0:
+		return "is smaller"
+	case ptr.Deref(volume.Spec.VolumeAttributesClassName, "") != ptr.Deref(pvc.Spec.VolumeAttributesClassName, ""):
+		return "has another VolumeAttributesClass"
+	}
+	return ""
+}
+
+// describeUnfit says how to keep the StatefulSet from creating the next PVC. RetainVolumes also runs for a paused Etcd.
+func describeUnfit(n render.Names, ordinal int, volume, why string) string {
+	namespace, set := n.Etcd.Namespace, "statefulset/"+n.StatefulSet()
+	return fmt.Sprintf("The data of %s is safe in PersistentVolume %s, but the StatefulSet's PVC cannot get that volume, which %s. "+
+		"Set spec.paused to true, and delete the StatefulSet without its pods (%s && %s). "+
+		"Once PVC %s is bound to that volume, set spec.paused to false.", n.Pod(ordinal), volume, why,
+		shell.Command("kubectl", "annotate", "-n", namespace, set, v1alpha1.AnnotationSkipProtection+"=true", "--overwrite"),
+		shell.Command("kubectl", "delete", "-n", namespace, set, "--cascade=orphan"), n.PVC(ordinal))
+}
+
 func (r *Reconciler) createPVCFor(ctx context.Context, volume *corev1.PersistentVolume, ordinal int) error {
 	pvc := render.PVC(r.State.Names, ordinal)
 	pvc.Spec.VolumeName, pvc.Spec.StorageClassName = volume.Name, &volume.Spec.StorageClassName
+	pvc.Spec.VolumeAttributesClassName = volume.Spec.VolumeAttributesClassName
 	if capacity := volume.Spec.Capacity.Storage(); capacity.Cmp(render.VolumeSize(r.State.Etcd)) < 0 {
 		pvc.Spec.Resources.Requests[corev1.ResourceStorage] = *capacity
 	}
