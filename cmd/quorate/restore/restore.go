@@ -15,11 +15,11 @@ import (
 )
 
 type options struct {
-	withoutForeign []v1alpha1.HexID
 	flags          *genericclioptions.ConfigFlags
 	live, recover  bool
 	etcd           string
 	recoverQuorum  bool
+	withoutForeign []v1alpha1.HexID
 	livePart       liveOptions
 	recoverPart    recoverOptions
 	target         *cli.TargetFlags
