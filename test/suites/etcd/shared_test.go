@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
@@ -195,4 +196,28 @@ func TestDeletionOfTheDead(t *testing.T) {
 	if claims, err := alone.claims(t.Context()); err != nil || len(claims) != 1 {
 		t.Errorf("volumes %v (%v), want the one there was", claims, err)
 	}
+}
+
+// Without a quorum, only the agents can tell which members of the other side still run.
+func TestOtherSideIsNotGivenUpWhileAMemberAnswers(t *testing.T) {
+	t.Parallel()
+	source := newPlant(t, 3)
+	moved := join(t, source, "moved", 1, sourced(source, 0, 1, 2))
+	source.down(1)
+	source.down(2)
+	moved.until("a refusal for the running member", func(e *v1alpha1.Etcd) error {
+		order := v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, WithoutForeign: guard.ForeignIDs(e)}
+		blocked := guard.PlanRecovery(e, order).Blocked
+		if !strings.Contains(blocked, "still answer: main-0") || strings.Contains(blocked, "main-1") {
+			return fmt.Errorf("%w: the plan is blocked by %q", errNotYet, blocked)
+		}
+		return nil
+	})
+	source.down(0)
+	moved.until("a recovery command", func(e *v1alpha1.Etcd) error {
+		if !strings.Contains(e.Status.RecoveryCommand, "--without-foreign") {
+			return errNotYet
+		}
+		return nil
+	})
 }
