@@ -33,9 +33,6 @@ type rememberedObject struct {
 	info store.Info
 }
 
-// Unwrap implements store.Wrapper.
-func (s *rememberingStore) Unwrap() store.Store { return s.Store }
-
 func (s *rememberingStore) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
 	s.mu.Lock()
 	known, isKnown := s.objects[name]

@@ -14,25 +14,13 @@ type conditionalPutter interface {
 	putIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error)
 }
 
-// Wrapper is a Store that passes its writes to another one unchanged. PutNew writes to that store, so that the condition holds.
-type Wrapper interface {
-	Unwrap() Store
-}
-
-func unwrap(s Store) Store {
-	if wrapper, ok := s.(Wrapper); ok {
-		return unwrap(wrapper.Unwrap())
-	}
-	return s
-}
-
 // PutNew is Put for a name that another writer may choose too. It fails with ErrExists instead of replacing an object.
 //
-// In a store without conditional writes, only a check before the upload's last request protects the other object.
+// In a wrapped store, or one without conditional writes, only a check before the upload's last request protects the other object.
 // Two writers can then both succeed, so a caller must check afterwards that the object is still its own.
 func PutNew(ctx context.Context, s Store, name string, r io.Reader) (Info, error) {
 	put := s.Put
-	if conditional, ok := unwrap(s).(conditionalPutter); ok {
+	if conditional, ok := s.(conditionalPutter); ok {
 		put = conditional.putIfAbsent
 	}
 	info, err := put(ctx, name, CheckAtEnd(r, func() error { return CheckAbsent(ctx, s, name) }))

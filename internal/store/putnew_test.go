@@ -39,7 +39,7 @@ func TestPutNew(t *testing.T) {
 					return
 				}
 				m.set(overtakenBy(m, "theirs", c.quirk))
-				_, err = store.PutNew(ctx, wrapped{wrapped{s}}, "b", io.LimitReader(zeros{}, size))
+				_, err = store.PutNew(ctx, s, "b", io.LimitReader(zeros{}, size))
 				expect(t, "a name that is taken after the check", err, store.ErrExists)
 				if data, _, err := store.ReadSmall(ctx, s, "b"); string(data) != "theirs" {
 					t.Errorf("the other writer's object has %d bytes, %v", len(data), err)
@@ -48,10 +48,6 @@ func TestPutNew(t *testing.T) {
 		}
 	}
 }
-
-type wrapped struct{ store.Store }
-
-func (w wrapped) Unwrap() store.Store { return w.Store }
 
 // overtakenBy stores an object just after the response that its name is free.
 func overtakenBy(m *imitation, content string, q quirk) quirk {

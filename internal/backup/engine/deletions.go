@@ -18,9 +18,6 @@ type checkedStore struct {
 	deletions int
 }
 
-// Unwrap implements store.Wrapper.
-func (s *checkedStore) Unwrap() store.Store { return s.Store }
-
 func (s *checkedStore) Delete(ctx context.Context, name string) error {
 	s.deletions++
 	if s.deletions%deletionsPerCheck == 0 {
@@ -36,9 +33,6 @@ type loggingStore struct {
 	store.Store
 	log logr.Logger
 }
-
-// Unwrap implements store.Wrapper.
-func (s loggingStore) Unwrap() store.Store { return s.Store }
 
 func (s loggingStore) Delete(ctx context.Context, name string) error {
 	return s.logged(name, s.Store.Delete(ctx, name))
