@@ -29,7 +29,8 @@ const (
 // turns by a lock on a file.
 type folder struct {
 	dir string
-	// writer and minFree are set by ClaimFolder.
+	// The fields below are set by ClaimFolder. claim describes the file that it has locked.
+	claim   fs.FileInfo
 	writer  string
 	minFree int64
 }
@@ -100,7 +101,7 @@ func (f *folder) open(ctx context.Context, name string, maxHashed int64) (*os.Fi
 	}
 	info, err := describe(file, name, maxHashed)
 	if err == nil && f.writer != "" {
-		info.Modified, err = arrivalOf(file)
+		info.Modified, err = arrivalOf(f.path(name))
 	}
 	if err != nil {
 		file.Close()
@@ -146,6 +147,9 @@ func describe(file *os.File, name string, maxHashed int64) (Info, error) {
 func (f *folder) List(ctx context.Context, prefix string) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
 		entries, err := os.ReadDir(f.dir) // sorted by name
+		if err == nil {
+			err = f.checkClaim()
+		}
 		if err != nil {
 			yield(Info{}, fmt.Errorf("list objects: %w", classifyFile(f.missing(err))))
 			return
@@ -155,6 +159,9 @@ func (f *folder) List(ctx context.Context, prefix string) iter.Seq2[Info, error]
 				continue
 			}
 			info, err := f.stat(ctx, e.Name(), maxHashedInList)
+			if errors.Is(err, ErrDenied) { // Another user's file may merely share the prefix.
+				info, err = f.describeUnreadable(e)
+			}
 			if errors.Is(err, ErrNotFound) {
 				continue // deleted in between
 			}
@@ -163,6 +170,19 @@ func (f *folder) List(ctx context.Context, prefix string) iter.Seq2[Info, error]
 			}
 		}
 	}
+}
+
+// describeUnreadable gives no version.
+func (f *folder) describeUnreadable(e fs.DirEntry) (Info, error) {
+	stat, err := e.Info()
+	if err != nil {
+		return Info{}, classifyFile(err)
+	}
+	info := Info{Name: e.Name(), Size: stat.Size(), Modified: stat.ModTime()}
+	if f.writer != "" {
+		info.Modified, err = arrivalOf(f.path(e.Name()))
+	}
+	return info, classifyFile(err)
 }
 
 func classifyFile(err error) error {

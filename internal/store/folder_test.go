@@ -137,3 +137,25 @@ func TestFolderRemovesAListedVersion(t *testing.T) {
 	expect(t, "the replaced version", s.Remove(ctx, "a", versions[0]), store.ErrChanged)
 	expect(t, "the current version", s.Remove(ctx, "a", versions[1]), nil)
 }
+
+func TestClaimedFolderThatIsReplaced(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "store")
+	expect(t, "create", os.Mkdir(dir, 0o700), nil)
+	s := claim(t, dir, "node", 0)
+	expectOfAll := func(when string, want error) {
+		_, err := s.Put(t.Context(), "a", strings.NewReader("a"))
+		expect(t, "put "+when, err, want)
+		var listErr error
+		for _, err := range s.List(t.Context(), "") {
+			listErr = errors.Join(listErr, err)
+		}
+		expect(t, "list "+when, listErr, want)
+		expect(t, "delete "+when, s.Delete(t.Context(), "a"), want)
+	}
+	expect(t, "replace", errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700)), nil)
+	expectOfAll("in an empty directory", store.ErrSettings)
+	expect(t, "copy", os.WriteFile(filepath.Join(dir, ".lock-node"), nil, 0o600), nil)
+	expectOfAll("in a copy", store.ErrSettings)
+	expect(t, "move back", errors.Join(os.RemoveAll(dir), os.Rename(dir+".old", dir)), nil)
+	expectOfAll("in the original", nil)
+}

@@ -2,14 +2,16 @@ package store
 
 import (
 	"os"
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/windows"
 )
 
 // arrivalOf returns the creation time of a copy, which keeps the modification time.
-func arrivalOf(file *os.File) (time.Time, error) {
-	var info windows.ByHandleFileInformation
-	err := windows.GetFileInformationByHandle(windows.Handle(file.Fd()), &info)
-	return time.Unix(0, max(info.CreationTime.Nanoseconds(), info.LastWriteTime.Nanoseconds())), err
+func arrivalOf(path string) (time.Time, error) {
+	stat, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}, err
+	}
+	info := stat.Sys().(*syscall.Win32FileAttributeData)
+	return time.Unix(0, max(info.CreationTime.Nanoseconds(), info.LastWriteTime.Nanoseconds())), nil
 }

@@ -28,7 +28,8 @@ func ClaimFolder(dir, writer string, minFree int64) (_ Store, release func() err
 	}
 	isLocked, err := disk.TryLock(lock)
 	if isLocked {
-		err = f.removeOwnTemps()
+		f.claim, err = lock.Stat()
+		err = errors.Join(err, f.removeOwnTemps())
 	} else if err == nil {
 		err = ErrClaimed
 	}
@@ -36,6 +37,20 @@ func ClaimFolder(dir, writer string, minFree int64) (_ Store, release func() err
 		return nil, nil, errors.Join(fmt.Errorf("write to directory %s: %w", dir, err), lock.Close())
 	}
 	return f, lock.Close, nil
+}
+
+// checkClaim fails if another directory has taken the path, in which new segments would follow no snapshot.
+func (f *folder) checkClaim() error {
+	if f.claim == nil {
+		return nil
+	}
+	current, err := os.Stat(f.path(f.claim.Name()))
+	err = f.missing(err)
+	if errors.Is(err, os.ErrNotExist) || err == nil && !os.SameFile(f.claim, current) {
+		return fmt.Errorf("%w: directory %s or its file %s was replaced; check that its disk is mounted, and restart the command",
+			ErrSettings, f.dir, f.claim.Name())
+	}
+	return err
 }
 
 // ownTempPrefix ends with a character that no writer's name has.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,7 @@ func (f *folder) putIfAbsent(ctx context.Context, name string, r io.Reader) (Inf
 
 // put writes if the condition holds, with no other writer in between.
 func (f *folder) put(ctx context.Context, name string, r io.Reader, condition func() error) (Info, error) {
-	if err := checkName(name); err != nil {
+	if err := cmp.Or(checkName(name), f.checkClaim()); err != nil {
 		return Info{}, err
 	}
 	temp, info, err := f.temp(ctx, name, r)
@@ -117,6 +118,9 @@ func (f *folder) unlink(name string) error {
 // locked runs what changes the folder while no other process does. The lock ends with
 // the process that holds it.
 func (f *folder) locked(ctx context.Context, do func() error) error {
+	if err := f.checkClaim(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, lockWait)
 	defer cancel()
 	file, err := os.OpenFile(f.path(lockName), os.O_CREATE|os.O_RDWR, 0o600)
