@@ -74,6 +74,9 @@ func (c *controllers) ready(*http.Request) error {
 }
 
 func newControllers(o Options, engine *cel.Engine, registry prometheus.Registerer, jobs *restores) (*controllers, error) {
+	if o.GateOnly { // It never competes for the lease, so its gauge would report a missing leader for ever.
+		registry = prometheus.NewRegistry()
+	}
 	termMetrics, err := lease.NewTermMetrics(registry)
 	if err != nil {
 		return nil, err
