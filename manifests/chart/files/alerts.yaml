@@ -113,9 +113,9 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} is failing.
-      runbook: Check the backup's Ready condition, fix the cluster, the object store or the Secret that it names, and run quorate backup now.
+      runbook: Check the backup's Ready condition, fix the cluster, the object store or the credentials that it names, and run quorate backup now. For quorate backup run, read its log, and send it SIGUSR1.
       command: &backup >-
-        {{ if eq $labels.namespace "backup.run" }}journalctl --unit quorate-backup{{ else }}kubectl describe {{ with $labels.etcdbackup }}etcdbackup {{ . }}{{ end }}{{ with $labels.talosetcdbackup }}talosetcdbackup {{ . }}{{ end }}{{ with $labels.externaletcdbackup }}externaletcdbackup {{ . }}{{ end }} -n {{ $labels.namespace }}{{ end }}
+        {{ if eq $labels.namespace "backup.run" }}journalctl --unit quorate-backup # or, for a static pod: tail /var/log/pods/*_quorate-backup-*/backup/*.log{{ else }}kubectl describe {{ with $labels.etcdbackup }}etcdbackup {{ . }}{{ end }}{{ with $labels.talosetcdbackup }}talosetcdbackup {{ . }}{{ end }}{{ with $labels.externaletcdbackup }}externaletcdbackup {{ . }}{{ end }} -n {{ $labels.namespace }}{{ end }}
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#backups-fail
   - alert: QuorateBackupLate
     expr: time() - max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_due_timestamp_seconds or quorate_talosetcdbackup_due_timestamp_seconds or quorate_externaletcdbackup_due_timestamp_seconds) > 3600
@@ -169,7 +169,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} takes snapshots, but its retention does not work.
-      runbook: Check the backup's RetentionFailed condition. If the bucket is meant to refuse deletions, set spec.lifecycleExpirationDays.
+      runbook: Check the backup's RetentionFailed condition. If the bucket is meant to refuse deletions, set spec.lifecycleExpirationDays (--lifecycle-expiration-days).
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/immutable-buckets.md#leave-expiry-to-a-lifecycle-rule
   - alert: QuorateSnapshotsExpiring
@@ -219,13 +219,25 @@ groups:
       runbook: Check the node, and the log of its unit or static pod. The alert ends after a day, even if the command is still down.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup-command.md#metrics-and-alerts
+  # A command that dies before the end of its first cycle is scraped, but reports no failure.
+  - alert: QuorateBackupCommandRestarting
+    expr: >-
+      max by (namespace, externaletcdbackup) (last_over_time(quorate_externaletcdbackup_failing{namespace="backup.run"}[1h])
+      and on (job, instance) changes(process_start_time_seconds[1h]) > 3)
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The command that runs backup {{ $labels.externaletcdbackup }} has restarted more than three times in an hour.
+      runbook: Check the log of its unit or static pod, and whether it runs out of memory during a snapshot.
+      command: *backup
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup-command.md#metrics-and-alerts
   - alert: QuorateExternalCertificateExpiring
     expr: max by (namespace, externaletcdbackup) (quorate_externaletcdbackup_certificate_expiring) == 1
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: The client certificate or the CA of backup {{ $labels.namespace }}/{{ $labels.externaletcdbackup }} expires soon, or has expired.
-      runbook: The backup's CertificateExpiring condition names the Secret and the date. Put a renewed certificate into that Secret, or backups stop on that date.
+      runbook: The backup's CertificateExpiring condition names the Secret or the flag, and the date. Put a renewed certificate into that Secret or file, or backups stop on that date.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#a-backup-fails
   - alert: QuorateExternalClusterReplaced
@@ -234,7 +246,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The cluster of backup {{ $labels.namespace }}/{{ $labels.externaletcdbackup }} was restored, emptied or replaced in the last 24 hours.
-      runbook: If that was intended, no action is needed. Otherwise, the backup's status.earlierEtcds has the command that saves the earlier data to a file.
+      runbook: If that was intended, no action is needed. Otherwise, quorate backup list prints the command that saves the earlier data to a file.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#a-backup-fails
   - alert: QuorateExternalEndpointsOutdated
@@ -243,7 +255,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The endpoints of backup {{ $labels.namespace }}/{{ $labels.externaletcdbackup }} name no member of its cluster, or also another cluster.
-      runbook: Set spec.endpoints to the URLs in the backup's EndpointsOutdated condition.
+      runbook: Set spec.endpoints (--endpoints) to the URLs in the backup's EndpointsOutdated condition.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#a-backup-fails
   - alert: QuorateRestoreMarkerUnverified

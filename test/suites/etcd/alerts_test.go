@@ -156,7 +156,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 		"BackupLate", "RecordingBehind", "RecordingGap", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished",
 		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections", "VolumeSpaceLow", "DataDisputed", "DataOverwritten", "MergeFailed", "TalosWrongVoters",
 		"RestoreNotReady", "RetentionFailed", "SnapshotsExpiring", "ExternalCertificateExpiring", "ExternalClusterReplaced", "ExternalEndpointsOutdated",
-		"NoLeader", "ConcurrentHistory", "BackupCommandDown",
+		"NoLeader", "ConcurrentHistory", "BackupCommandDown", "BackupCommandRestarting",
 	} {
 		s.fired[name] = true
 	}

@@ -124,7 +124,7 @@ tests:
         summary: Backup ops/plane is failing.
         command: kubectl describe externaletcdbackup plane -n ops
         runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#backups-fail
-        runbook: Check the backup's Ready condition, fix the cluster, the object store or the Secret that it names, and run quorate backup now.
+        runbook: Check the backup's Ready condition, fix the cluster, the object store or the credentials that it names, and run quorate backup now. For quorate backup run, read its log, and send it SIGUSR1.
 # A new manager pod finds losses before its first scrape, so its counters never rise. Old losses stay quiet after missed scrapes.
 - interval: 1m
   input_series:
@@ -169,3 +169,14 @@ tests:
     - {labels: '{alertname="QuorateBackupCommandDown"}', value: 1}
     - {labels: '{alertname="QuorateConcurrentHistory"}', value: 1}
   - {expr: 'ALERTS{namespace!=""}', eval_time: 25m, exp_samples: []}
+# One command dies every minute, and the other is restarted once.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_externaletcdbackup_failing{namespace="backup.run", externaletcdbackup="node-1", instance="a"}', values: 0x30}
+  - {series: 'quorate_externaletcdbackup_failing{namespace="backup.run", externaletcdbackup="node-2", instance="b"}', values: 0x30}
+  - {series: 'process_start_time_seconds{instance="a"}', values: 0+60x30}
+  - {series: 'process_start_time_seconds{instance="b"}', values: 0 60x29}
+  promql_expr_test:
+  - expr: count by (alertname, externaletcdbackup) (ALERTS{alertstate="firing", namespace!=""})
+    eval_time: 15m
+    exp_samples: [{labels: '{alertname="QuorateBackupCommandRestarting", externaletcdbackup="node-1"}', value: 1}]
