@@ -57,8 +57,10 @@ type Entry struct {
 	MetaObject store.Info
 	MetaSum    string
 	// KeptUntil is set by NotePutBack.
-	KeptUntil    time.Time
-	isConcurrent bool
+	KeptUntil time.Time
+	// IsOfOtherCommand is set by NoteOtherCommands. The snapshot then stays, and counts for neither the schedule nor the retention.
+	IsOfOtherCommand bool
+	isConcurrent     bool
 }
 
 // isAdditional reports whether a snapshot takes no place in the retention, because a recording or a restore has caused it.
@@ -134,7 +136,7 @@ func (c Catalog) Newest(now time.Time) *Entry {
 func (c Catalog) LastScheduled(now time.Time) time.Time {
 	for _, e := range c.Taken {
 		switch {
-		case e.isOfRestore() || e.isAhead(now):
+		case e.isOfRestore() || e.isAhead(now) || e.IsOfOtherCommand:
 		case e.Time.After(now):
 			return now
 		default:

@@ -125,3 +125,14 @@ func (c *Catalog) NoteLateArrivals(now time.Time) {
 		}
 	}
 }
+
+// fewPutBack is how many snapshots a person may well put back, however short the retention is.
+const fewPutBack = 10
+
+// HasTooManyPutBack reports whether more snapshots stay as put back than the policy itself keeps.
+func (c Catalog) HasTooManyPutBack(p Policy, now time.Time) bool {
+	putBack := slices.DeleteFunc(c.surplus(int(p.Retention), p.Keep, now), func(e Entry) bool {
+		return e.KeptUntil.IsZero() || e.isAdditional() || c.isOfEarlierEtcd(e)
+	})
+	return len(putBack) > int(max(fewPutBack, p.Retention+p.Keep.Daily+p.Keep.Weekly+p.Keep.Monthly))
+}

@@ -87,7 +87,7 @@ func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) chan
 // surplus returns the snapshots beyond retention and keep. It never returns the newest verified one, the newest one
 // that was taken with a quorum, one that can undo a recent restore, or one whose time is in the future.
 func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time) (out []Entry) {
-	byAge := keptByAge(without(c.Taken, func(e Entry) bool { return e.isAhead(now) }), keep)
+	byAge := keptByAge(without(c.Taken, func(e Entry) bool { return e.isAhead(now) || e.IsOfOtherCommand }), keep)
 	verified := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Verified != nil && !e.isAhead(now) })
 	fresh := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Fresh() && !e.isAhead(now) })
 	// Without the snapshot after a restore, the default would be the rejected data again.
@@ -96,7 +96,7 @@ func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time)
 	kept := 0
 	for i, e := range c.Taken {
 		switch {
-		case c.canUndoRestore(i, now), e.isAhead(now):
+		case c.canUndoRestore(i, now), e.isAhead(now), e.IsOfOtherCommand:
 		case e.isAdditional() && i != verified && i != fresh && i != byDefault: // PlanPrune keeps it for as long as it is needed.
 			out = append(out, e)
 		case e.isAdditional():
@@ -178,7 +178,7 @@ func (c Catalog) Cutoff(policy Policy, now time.Time) time.Time {
 	var counted, bases []time.Time
 	for i, e := range c.Taken {
 		switch {
-		case e.isAhead(now):
+		case e.isAhead(now), e.IsOfOtherCommand:
 		case e.isAdditional():
 			bases = append(bases, e.Time)
 		case !c.canUndoRestore(i, now) && !e.DataDisputed:
@@ -193,7 +193,7 @@ func (c Catalog) Cutoff(policy Policy, now time.Time) time.Time {
 		at = counted[kept-1]
 	}
 	if len(bases) >= maxBases {
-		return Later(at, bases[maxBases-1])
+		at = Later(at, bases[maxBases-1])
 	}
-	return at
+	return c.withOtherWindows(at, now)
 }

@@ -42,6 +42,8 @@ type Meta struct {
 	EtcdUID string `json:"etcdUID,omitempty"`
 	// External is set if an ExternalEtcdBackup took the snapshot.
 	External *External `json:"external,omitempty"`
+	// Writer is set if quorate backup run took the snapshot. Older versions ignore it.
+	Writer *Writer `json:"writer,omitempty"`
 	// ClusterVersion is etcd's own. No older minor starts on the snapshot.
 	ClusterVersion string `json:"clusterVersion,omitempty"`
 	// Verified says when a restore of it was tried and what was in it; nil if never.
@@ -86,6 +88,16 @@ type External struct {
 	// RaftTerm and RaftOffset were read before the snapshot. The offset is the Raft index minus the revision.
 	RaftTerm   uint64 `json:"raftTerm"`
 	RaftOffset int64  `json:"raftOffset"`
+}
+
+// Writer tells the commands apart that use one name in one store.
+type Writer struct {
+	// ID stands for a machine and its endpoints. All snapshots of a history have the same one.
+	ID string `json:"id"`
+	// Policy has the flags of the schedule and the retention. It is compared as text, so its format must not change.
+	Policy string `json:"policy"`
+	// WindowSeconds is 0 if the command records no changes.
+	WindowSeconds int64 `json:"windowSeconds,omitempty"`
 }
 
 // Origin is the stored form of an Etcd's status.origin.

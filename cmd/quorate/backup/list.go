@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
 func newListCommand(o *options) *cobra.Command {
@@ -39,7 +40,9 @@ that can be restored, and by how far the recording is behind. With --ranges,
 these are printed on standard output instead of the snapshots.
 
 With --store and --latest, one line has the revision and the time of the newest
-state, and the store. To find the newest of several stores, sort their lines.`,
+state, the store, and the flags that select that state. If etcd has restarted
+empty, the line has the last state before that. To find the newest of several
+stores, sort their lines.`,
 		Example: `  quorate backup list -n factory
   quorate backup list hourly -n factory --ranges -o json
   quorate backup list hourly -n factory -o json | jq -r '.[0].name'`,
@@ -53,7 +56,7 @@ state, and the store. To find the newest of several stores, sort their lines.`,
 	}
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "List across all namespaces.")
 	cmd.Flags().BoolVar(&ranges, "ranges", false, "List the restorable ranges of continuous backups instead of snapshots.")
-	cmd.Flags().BoolVar(&latest, "latest", false, "With --store: print only the state that save --latest would write.")
+	cmd.Flags().BoolVar(&latest, "latest", false, "With --store: print only the newest state that can be restored.")
 	o.addFlags(cmd)
 	return cmd
 }
@@ -162,16 +165,25 @@ func (o *options) printLatest(cmd *cobra.Command, ranges bool) error {
 	if _, err := w.connectToStore(ctx); err != nil {
 		return fmt.Errorf("%s: %w", location, err)
 	}
-	p, err := w.choose(ctx, backup.Request{Purpose: backup.ToSave, Target: &v1alpha1.RestoreTarget{Latest: true}})
+	request := backup.Request{Purpose: backup.ToSave, Target: &v1alpha1.RestoreTarget{Latest: true}}
+	selected, err := w.repository.Select(ctx, request)
+	flags := "--latest"
+	// Without a line for an etcd that has restarted empty, the store of a backup that stopped long ago would seem the newest.
+	if e, is := errors.AsType[*changes.SuccessorError](err); is {
+		fmt.Fprintf(w.stderr, "Warning: %s: %v.\n", location, w.explainRefusal(err))
+		flags = fmt.Sprintf("--snapshot %s --revision %d", e.EarlierSnapshot, e.EarlierRevision)
+		request.Target = &v1alpha1.RestoreTarget{BaseSnapshot: v1alpha1.SnapshotName(e.EarlierSnapshot), Revision: e.EarlierRevision}
+		selected, err = w.repository.Select(ctx, request)
+	}
 	if err != nil {
-		return fmt.Errorf("%s: save --latest would fail: %w", location, progress.Explain(ctx, err))
+		return fmt.Errorf("%s: save %s would fail: %w", location, flags, progress.Explain(ctx, w.explainRefusal(err)))
 	}
-	w.printWarnings(p)
-	at := conditions.Time(p.Time)
+	w.printWarnings(selected.Point)
+	revision, at := selected.Revision, conditions.Time(cmp.Or(selected.Time, selected.Base.Time))
 	if o.output != "table" {
-		return cli.PrintData(cmd.OutOrStdout(), map[string]any{"revision": p.Revision, "time": at, "store": location}, o.output)
+		return cli.PrintData(cmd.OutOrStdout(), map[string]any{"revision": revision, "time": at, "store": location, "flags": flags}, o.output)
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%d\t%s\t%s\n", p.Revision, at, location)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%d\t%s\t%s\t%s\n", revision, at, location, flags)
 	return err
 }
 

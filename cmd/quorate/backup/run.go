@@ -27,6 +27,7 @@ import (
 const runHelp = `Back up one etcd into a directory or a bucket until the command is stopped. It takes verified,
 encrypted snapshots, records every change between them, and prunes, as an ExternalEtcdBackup does.
 It needs no Kubernetes, and keeps no state outside the store. Failures are logged and retried.
+It prunes only the snapshots that the same --writer has taken with the same schedule and retention.
 
 The connection flags are those of etcdctl, and default to its variables, such as ETCDCTL_ENDPOINTS.
 Renewed certificates are loaded automatically. The signal SIGUSR1 requests a snapshot.
@@ -36,7 +37,7 @@ Renewed certificates are loaded automatically. The signal SIGUSR1 requests a sna
 Exit codes:
 
   0  the command was stopped, and has uploaded all that it had; or --once has succeeded
-  1  the command could not start or upload the last changes; or --once has failed
+  1  the command could not start, or its last changes cannot be restored; or --once has failed
   2  usage error`
 
 // NewRunCommand returns quorate backup run. version is Quorate's.
@@ -54,6 +55,11 @@ func NewRunCommand(version string) *cobra.Command {
 			config, err := o.config(cmd.Flags())
 			if err != nil {
 				return cli.UsageError(errors.New(standalone.Reword(err.Error())))
+			}
+			for _, name := range ignoredFlags {
+				if cmd.Flags().Changed(name) {
+					fmt.Fprintf(cmd.ErrOrStderr(), "Warning: --%s has no effect, because the command has its own timeouts.\n", name)
+				}
 			}
 			config.Version, config.Log = version, cmd.ErrOrStderr()
 			ctx, stop := withHangups(cmd.Context())
@@ -105,7 +111,7 @@ func (o *runOptions) openStore() (_ store.Store, release func() error, _ error) 
 	}
 	folder, release, err := store.ClaimFolder(dir, o.name, minFree)
 	if errors.Is(err, store.ErrClaimed) {
-		err = fmt.Errorf("%w; stop that process, or choose another --name or --store", err)
+		err = fmt.Errorf("%w; send that process SIGUSR1 for a snapshot, or choose another --name or --store", err)
 	}
 	return folder, release, err
 }

@@ -23,6 +23,7 @@ func TestRunRefuses(t *testing.T) {
 	writeIdentity(t, "identity")
 	for flags, want := range map[string]string{
 		"":                               "--store: there is no directory unmounted; mount its disk",
+		"--command-timeout=30s":          "--store: there is no directory",
 		"--name=":                        "--name is required",
 		"--name=../a":                    "--name is required",
 		"--identity=":                    "quorate backup keygen",
@@ -102,9 +103,11 @@ func TestKeygen(t *testing.T) {
 
 func TestListLatest(t *testing.T) {
 	w := newStoreWorld(t)
-	w.says(0, "list --latest"+fromStore, "14\t2030-01-02T14:03:00Z\tbucket\n")
+	w.says(0, "list --latest"+fromStore, "14\t2030-01-02T14:03:00Z\tbucket\t--latest\n")
 	w.says(0, "list --latest -o yaml"+fromStore, "revision: 14")
 	w.says(2, "list --latest", "--latest needs --store")
+	w.storesHistory(threeOClock, "external:main", "/after-the-loss")
+	w.says(0, "list --latest"+fromStore, "did not start with", "14\t2030-01-02T14:03:00Z\tbucket\t--snapshot "+twoOClock+" --revision 14\n")
 }
 
 // The packages that the command shares with the controller word their messages for a resource.

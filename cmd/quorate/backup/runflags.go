@@ -2,10 +2,12 @@ package backup
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,10 +26,10 @@ import (
 
 // runOptions are the flags of quorate backup run.
 type runOptions struct {
-	name, identity, scratch, metricsAddress string
+	name, writer, identity, scratch, metricsAddress string
+	once, overridesRetention                        bool
 
 	recipients []string
-	once       bool
 	minFree    freeSpace
 	etcd       external.Flags
 	store      cli.StoreFlags
@@ -35,9 +37,14 @@ type runOptions struct {
 	continuous v1alpha1.ContinuousBackup
 }
 
+// ignoredFlags are accepted, so that a command line can be copied from etcdctl.
+var ignoredFlags = []string{"dial-timeout", "command-timeout", "keepalive-time", "keepalive-timeout"}
+
 func (o *runOptions) addFlags(flags *pflag.FlagSet) {
 	flags.SortFlags = false
 	flags.StringVar(&o.name, "name", "", "Name of the backup, such as the node's name. It must stay the same across restarts. Required.")
+	flags.StringVar(&o.writer, "writer", "", "ID under which the command finds its own history in the store. Never use one ID for two etcds. "+
+		"Defaults to one that follows from the host name, the machine ID and --endpoints.")
 	flags.StringVar(&o.identity, "identity", "", "File with the age identity that encrypts and signs; see quorate backup keygen. Required.")
 	flags.StringSliceVar(&o.recipients, "recipient", nil, "Further age recipient that can decrypt the snapshots. May be repeated.")
 	flags.BoolVar(&o.once, "once", false, "Take one verified snapshot, prune, and exit.")
@@ -49,6 +56,10 @@ func (o *runOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.etcd.User, "user", "", "etcd user with the role root, as NAME or NAME:PASSWORD.")
 	flags.StringVar(&o.etcd.Password, "password", "", "Password of --user. Prefer ETCDCTL_PASSWORD, which other users cannot read.")
 	flags.BoolVar(&o.etcd.InsecureSkipTLSVerify, "insecure-skip-tls-verify", false, "Accept any certificate from etcd.")
+	for _, name := range ignoredFlags {
+		flags.Duration(name, 0, "Has no effect.")
+		flags.Lookup(name).Hidden = true
+	}
 
 	flags.StringVar(&o.policy.Schedule, "schedule", "@hourly", "When to take snapshots: five cron fields in UTC, @hourly, @daily or @weekly.")
 	flags.Int32Var(&o.policy.Retention, "retention", 48, "Number of the newest snapshots to keep.")
@@ -58,6 +69,8 @@ func (o *runOptions) addFlags(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.continuous.Interval.Duration, "interval", v1alpha1.DefaultContinuousInterval,
 		"How often to upload the recorded changes, from 5s to 10m. 0 records nothing.")
 	flags.DurationVar(&o.continuous.Window.Duration, "window", v1alpha1.DefaultContinuousWindow, "How long every moment stays restorable.")
+	flags.BoolVar(&o.overridesRetention, "override-retention", false,
+		"Also prune what this writer has stored with another --schedule, --retention, --keep flag or --window.")
 	flags.Int32Var(&o.policy.LifecycleExpirationDays, "lifecycle-expiration-days", 0,
 		"Age at which a lifecycle rule of the bucket deletes objects. The command then deletes nothing.")
 
@@ -84,7 +97,7 @@ func (o *runOptions) config(flags *pflag.FlagSet) (c standalone.Config, err erro
 	if err := cmp.Or(o.store.Check(), o.checkPolicy(flags), applyEtcdctlVariables(flags)); err != nil {
 		return c, err
 	}
-	c = standalone.Config{Name: o.name, Policy: o.policy, Location: o.store.Location}
+	c = standalone.Config{Name: o.name, Writer: o.writer, Policy: o.policy, OverridesRetention: o.overridesRetention, Location: o.store.Location}
 	if !o.once && o.continuous.Interval.Duration > 0 {
 		c.Policy.Continuous = &o.continuous
 	}
@@ -102,7 +115,22 @@ func (o *runOptions) config(flags *pflag.FlagSet) (c standalone.Config, err erro
 		o.etcd.User, o.etcd.Password, _ = strings.Cut(o.etcd.User, ":")
 	}
 	c.Endpoints, c.Credentials, err = o.etcd.Load()
+	if err == nil && c.Writer == "" {
+		c.Writer, err = defaultWriter(c.Endpoints)
+	}
 	return c, err
+}
+
+// defaultWriter uses both IDs of the machine, because clones share a machine ID, and many hosts are named localhost.
+// A change of the formula would make every backup begin a new history.
+func defaultWriter(endpoints []string) (string, error) {
+	host, err := os.Hostname()
+	if err != nil {
+		return "", fmt.Errorf("read the host name: %w; pass --writer", err)
+	}
+	machineID, _ := os.ReadFile("/etc/machine-id") // Most containers and other systems than Linux have none.
+	sum := sha256.Sum256(fmt.Appendf(nil, "quorate %s %s", machineID, slices.Sorted(slices.Values(endpoints))))
+	return fmt.Sprintf("%s-%x", host, sum[:6]), nil
 }
 
 // checkPolicy applies the limits of an ExternalEtcdBackup's fields.

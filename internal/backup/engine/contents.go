@@ -54,9 +54,12 @@ func (c *contents) refresh(ctx context.Context) error {
 	}
 	if !c.settings.Lifecycle().IsSet() { // The bucket's rule would not respect keptUntil.
 		c.memory.seen = catalog.NotePutBack(c.memory.seen, c.out.Taken, now)
-		if c.settings.IsStateless {
+		if c.settings.Writer != nil {
 			catalog.NoteLateArrivals(now)
 		}
+	}
+	if c.settings.Writer != nil {
+		catalog.NoteOtherCommands(*c.settings.Writer, c.settings.OverridesRetention)
 	}
 	catalog = catalog.SeenBy(viewpoint, now)
 	c.catalog = &catalog

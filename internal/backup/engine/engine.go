@@ -57,6 +57,11 @@ func (e *Engine) Recorder() *recorder.Recorder {
 	return cmp.Or(e.currentRecording(), &recording{}).current()
 }
 
+// LacksBase reports whether the last listing has shown that the changes being recorded follow no snapshot.
+func (e *Engine) LacksBase() bool {
+	return cmp.Or(e.currentRecording(), &recording{}).state().needsSnapshot() == baseMissing
+}
+
 // SecondPart returns what a cycle has prepared for a safety snapshot, or nil.
 func (e *Engine) SecondPart() *SecondPart {
 	return cmp.Or(e.currentRecording(), &recording{}).secondPart()

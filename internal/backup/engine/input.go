@@ -54,8 +54,10 @@ type Settings struct {
 	// Generation changes with the settings. The schedule begins at Created.
 	Generation int64
 	Created    time.Time
-	// IsStateless is set if a restart loses the status. Only the store then tells when a snapshot is due, and which were put back.
-	IsStateless bool
+	// Writer is set if a restart loses the status. Only the store then tells which snapshots are the backup's own, when one is due,
+	// and which were put back. OverridesRetention includes those that the writer has taken with another policy.
+	Writer             *snapshot.Writer
+	OverridesRetention bool
 	// Request asks for a snapshot, unless the status has it as ObservedBackupRequest.
 	Request string
 	// Store describes the store in messages. A change of Destination, such as another prefix, restarts the recorder.

@@ -80,7 +80,7 @@ func (c *taker) decide(context.Context) error {
 // nextScheduled takes the time of the last snapshot, or zero.
 func (s *Settings) nextScheduled(last time.Time) (time.Time, error) {
 	switch {
-	case !s.IsStateless:
+	case s.Writer == nil:
 		last = backup.Later(last, s.Created)
 	case last.IsZero():
 		return s.Created, nil
@@ -226,6 +226,7 @@ func (c *taker) failSnapshot(err error) error {
 func (c *taker) takeSnapshot(ctx context.Context) (_ snapshot.Meta, err error) {
 	a := backup.Addition{Meta: snapshot.Meta{Quorate: c.env.Version}, Inspector: c.env.Inspector, Now: c.env.Clock.Now}
 	c.due.describe(&a.Meta)
+	a.Meta.Writer = c.settings.Writer
 	a.Meta.WhileContinuous = c.due.kind == snapshot.KindFirstPart && c.settings.Continuous != nil
 	if c.due.isVersion {
 		a.Members, err = c.operator.VersionMembers(ctx, c.operator.UnsavedVersion(c.contents.catalog), &a.Meta)

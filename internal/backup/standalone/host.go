@@ -3,6 +3,7 @@ package standalone
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -21,39 +22,19 @@ const (
 
 // Open implements engine.Host.
 func (r *runner) Open(ctx context.Context) error {
-	if r.hasHistory {
-		r.Source = r.survey(ctx, r.tracker.Load())
-		return nil
-	}
-	// No status says which of the store's histories is this cluster's, so the cluster is asked for its ID first.
-	probed := r.survey(ctx, external.NewTracker(external.Known{}, external.ReadProgress, r.input.Clock))
-	cluster, hasResponded := probed.Cluster()
-	if !hasResponded {
-		r.Source = probed
-		return nil
-	}
-	catalog, err := r.input.Cache.List(ctx, r.input.Settings.ID, r.Repository())
-	if err != nil {
-		return err
-	}
-	known := external.Known{Catalog: catalog, LastListed: newestOf(catalog, cluster.Source.EtcdClusterID, time.Now())}
-	r.Source, r.hasHistory = r.survey(ctx, external.NewTracker(known, external.ReadProgress, r.input.Clock)), true
-	return nil
-}
-
-func (r *runner) survey(ctx context.Context, t *external.Tracker) external.Source {
-	defer r.tracker.Store(t) // Refresh needs the endpoints.
-	return t.Survey(ctx, r.config.Endpoints, r.config.Credentials)
-}
-
-// newestOf returns the name of the newest snapshot with a cluster ID, or "". A later snapshot may be a restored copy's.
-func newestOf(catalog backup.Catalog, clusterID string, now time.Time) string {
-	for _, m := range catalog.Past(now) {
-		if m.EtcdClusterID == clusterID {
-			return m.Name
+	tracker := r.tracker.Load()
+	if tracker == nil {
+		catalog, err := r.input.Cache.List(ctx, r.input.Settings.ID, r.Repository())
+		if err != nil {
+			return err
 		}
+		// Another writer's cluster can have the same ID and a lower revision. Continuing its history would prune that history.
+		catalog.Taken = slices.DeleteFunc(catalog.Taken, func(e backup.Entry) bool { return !e.IsWrittenBy(r.config.Writer) })
+		tracker = external.NewTracker(external.Known{Catalog: catalog}, external.ReadProgress, r.input.Clock)
 	}
-	return ""
+	r.Source = tracker.Survey(ctx, r.config.Endpoints, r.config.Credentials)
+	r.tracker.Store(tracker) // Refresh needs the survey's endpoints.
+	return nil
 }
 
 // Repository implements engine.Host.
@@ -96,6 +77,13 @@ func (r *runner) report(out *engine.Outcome) {
 	if out.Problem != nil && *out.Problem == engine.AccessDenied {
 		out.Problem = new(r.config.Credentials.AccessDenied())
 	}
+	if out.Catalog != nil && out.DeletionFailure.Text == "" && out.Catalog.HasTooManyPutBack(r.config.Policy, time.Now()) {
+		out.DeletionFailure = engine.Problem{
+			Reason: v1alpha1.ReasonChangedInStore,
+			Text: "More snapshots count as put back than the retention keeps. Each stays for a week, with all later changes. " +
+				"Stop any job that rewrites the store's files, or runs chmod, chown or ln on them.",
+		}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	status := r.input.Status
@@ -107,9 +95,10 @@ func (r *runner) report(out *engine.Outcome) {
 }
 
 func (r *runner) reportSource(catalog *backup.Catalog) {
+	r.logOtherCommands(catalog)
 	replaced := ""
 	if len(catalog.EarlierUIDs()) > 0 && time.Since(r.Since()) < replacedFor {
-		replaced = fmt.Sprintf("At %s, Quorate found that the cluster was restored, emptied or replaced, or that another cluster uses this "+
+		replaced = fmt.Sprintf("At %s, Quorate found that the cluster was restored, emptied or replaced, or that another writer uses this "+
 			"--name and --store. It backs up the new data, and keeps all earlier snapshots. To list them, run %s.",
 			conditions.Time(r.Since()), listCommand)
 	}

@@ -3,6 +3,7 @@ package standalone
 import (
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/conditions"
 )
@@ -79,6 +81,21 @@ func (r *runner) logRecording(status *engine.Status) {
 		}
 	case r.isNews(c.Type, c.Reason) && c.Message != r.logged[v1alpha1.ConditionReady]:
 		r.log.Error(c.Message, "condition", c.Type, "reason", c.Reason)
+	}
+}
+
+// logOtherCommands warns once of each history and each policy whose snapshots the command leaves alone. The lock must be held.
+func (r *runner) logOtherCommands(catalog *backup.Catalog) {
+	for _, e := range slices.Concat(catalog.Taken, catalog.Concurrent) {
+		switch {
+		case !e.IsOfOtherCommand || e.Writer == nil:
+		case e.EtcdUID == catalog.Current.EtcdUID && r.isNews(e.Writer.Policy, "kept"):
+			r.log.Warn("Snapshots that were taken with other flags are not pruned. If no other command needs them, pass --override-retention.",
+				"newest", e.Name, "flags", e.Writer.Policy, "window", time.Duration(e.Writer.WindowSeconds)*time.Second)
+		case !e.IsWrittenBy(r.config.Writer) && r.isNews(e.EtcdUID, "kept"):
+			r.log.Warn("The history of another machine, or of other endpoints, is not pruned. If these change for one etcd, pass a fixed --writer. "+
+				"To delete the history, run quorate backup delete "+e.Name+" --history with the same --store and --identity.", "writer", e.Writer.ID)
+		}
 	}
 }
 

@@ -65,6 +65,9 @@ type Config struct {
 	Version string
 	Log     io.Writer
 	Metrics health.Series
+	// Writer is the ID of engine.Settings.Writer.
+	Writer             string
+	OverridesRetention bool
 }
 
 // runner is the engine's Host, Listener and Source.
@@ -80,10 +83,8 @@ type runner struct {
 
 	// The fields below belong to the running cycle.
 	external.Source
-	input engine.Input
-	// hasHistory is set once the tracker continues from the store.
-	hasHistory bool
-	outcome    engine.Outcome
+	input   engine.Input
+	outcome engine.Outcome
 
 	// mu guards the changes of input.Saved, and logged.
 	mu sync.Mutex
@@ -92,6 +93,7 @@ type runner struct {
 }
 
 func newRunner(c Config, log *slog.Logger) *runner {
+	log.Info("starting the backup", "name", c.Name, "writer", c.Writer, "endpoints", c.Endpoints, "store", c.Location, "version", c.Version)
 	r := &runner{config: c, log: log, cycles: workqueue.NewTypedDelayingQueue[struct{}](), logged: map[string]string{}}
 	limit := func(most int64) recorder.Limit { return recorder.Limit{All: most, PerNamespace: most} }
 	budget := &recorder.Budget{
@@ -103,7 +105,8 @@ func newRunner(c Config, log *slog.Logger) *runner {
 			Pool: snapshot.Etcds, Budget: budget, Cache: &backup.Cache{}, Version: c.Version,
 		},
 		Settings: engine.Settings{
-			Policy: c.Policy, Namespace: Namespace, Created: time.Now(), IsStateless: true, Store: c.Location,
+			Policy: c.Policy, Namespace: Namespace, Created: time.Now(), Generation: 1, Store: c.Location,
+			Writer: c.Policy.Writer(c.Writer), OverridesRetention: c.OverridesRetention,
 			SnapshotCommand: snapshotCommand, RestoreCommand: func(changes.LastState) string { return listCommand },
 		},
 		Source: r, Host: r, Listener: r, Status: &engine.Status{}, Saved: &engine.Status{},
@@ -111,13 +114,12 @@ func newRunner(c Config, log *slog.Logger) *runner {
 	return r
 }
 
-// Run backs up until ctx ends, and outlasts every failure. It returns an error if the last changes cannot be uploaded.
+// Run backs up until ctx ends, and outlasts every failure. It returns an error if the last changes cannot be uploaded or restored.
 func Run(ctx context.Context, c Config) error {
-	r := newRunner(c, newLogger(c.Log, engine.Retrying))
 	requests := make(chan os.Signal, 1)
 	notifyOfRequests(requests)
 	defer signal.Stop(requests)
-	r.log.Info("starting the backup", "name", c.Name, "endpoints", c.Endpoints, "store", c.Location, "version", c.Version)
+	r := newRunner(c, newLogger(c.Log, engine.Retrying))
 	c.Metrics.ObserveConditions(nil) // The first snapshot may take longer than the alert for a missing command waits.
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -159,9 +161,6 @@ func RunOnce(ctx context.Context, c Config) error {
 
 // runCycle returns the longest time until the next cycle.
 func (r *runner) runCycle(ctx context.Context) time.Duration {
-	if !r.hasHistory { // The engine looks for a predecessor's segments only in the first cycle of a generation.
-		r.input.Settings.Generation++
-	}
 	if r.isRequested.Swap(false) {
 		r.input.Settings.Request = time.Now().UTC().Format(time.RFC3339Nano)
 	}
@@ -212,6 +211,9 @@ func (r *runner) stop() error {
 	}
 	if err := inTime(running.Drain); err != nil {
 		return fmt.Errorf("upload the last changes: %s", Reword(err.Error()))
+	}
+	if r.engine.LacksBase() {
+		return errors.New("the last changes were uploaded, but cannot be restored, because they follow no snapshot")
 	}
 	r.log.Info("stopped after uploading the last changes", "revision", running.State().Stored.Revision)
 	return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,7 +29,7 @@ const diskSize = 64 << 20
 
 // command is quorate backup run on a node.
 type command struct {
-	// dir is the store, on a disk of diskSize bytes.
+	// dir is the store, on a disk of diskSize bytes if canMount.
 	disk, dir, scratch string
 	storeFlags         []string
 	logFile, metrics   string
@@ -47,9 +46,6 @@ var buildCommand = sync.OnceValues(func() (string, error) {
 })
 
 func (h *history) setUpCommand() {
-	if os.Geteuid() != 0 {
-		h.t.Skip("mounting a small disk needs root")
-	}
 	h.t.Setenv("KUBECONFIG", os.DevNull)
 	c := &command{disk: h.t.TempDir(), scratch: h.t.TempDir(), logFile: filepath.Join(h.t.TempDir(), "command.log")}
 	c.dir = filepath.Join(c.disk, "etcd")
@@ -59,20 +55,38 @@ func (h *history) setUpCommand() {
 	h.must(err)
 	c.metrics, err = process.ReserveAddress()
 	h.must(err)
-	h.must(exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", diskSize), "tmpfs", c.disk).Run())
+	if canMount() {
+		h.mount(c.disk, "-t", "tmpfs", "-o", fmt.Sprint("size=", diskSize), "tmpfs")
+	}
 	h.t.Cleanup(func() {
 		h.disconnect()
-		var err error
-		if c.process != nil {
-			err = c.process.Stop(syscall.SIGKILL)
+		if c.process == nil {
+			return
 		}
-		if err := errors.Join(err, exec.Command("umount", c.disk).Run()); err != nil {
+		if err := c.process.Stop(syscall.SIGKILL); err != nil {
 			h.t.Error(err)
 		}
 	})
 	h.must(os.Mkdir(c.dir, 0o700))
 	h.must(errorOf(h.runCommand("backup keygen "+h.identityFile, nil)))
 	h.command = c
+}
+
+func canMount() bool { return os.Geteuid() == 0 }
+
+func (h *history) needMounts() {
+	if !canMount() {
+		h.t.Skip("mounting a small disk needs root")
+	}
+}
+
+func (h *history) mount(target string, args ...string) {
+	h.must(exec.Command("mount", append(args, target)...).Run())
+	h.t.Cleanup(func() {
+		if err := exec.Command("umount", target).Run(); err != nil {
+			h.t.Error(err)
+		}
+	})
 }
 
 // runArgs returns a command line for the history's cluster and store. A later flag overrides an earlier one.
@@ -98,12 +112,18 @@ const (
 
 func (h *history) startCommand() {
 	c, s := h.command, h.settings
-	flags := []string{"--schedule", s.schedule, "--metrics-address", c.metrics, "--interval=0"}
+	// The ledger expects edited flags to apply at once, as an edited spec does.
+	flags := []string{"--schedule", s.schedule, "--metrics-address", c.metrics, "--interval=0", "--override-retention"}
 	if s.window > 0 {
 		flags = append(flags, "--interval", s.interval.String(), "--window", s.window.String())
 	}
-	h.awaitLine(startedLine, func() (err error) {
-		c.process, err = process.Start(c.logFile, h.binary, h.runArgs(flags...)...)
+	h.startUntil(startedLine, flags...)
+}
+
+// startUntil starts the command, and waits until it logs a text.
+func (h *history) startUntil(text string, flags ...string) {
+	h.awaitLine(text, func() (err error) {
+		h.command.process, err = process.Start(h.command.logFile, h.binary, h.runArgs(flags...)...)
 		return err
 	})
 }

@@ -17,4 +17,5 @@
 //	rebuild_test.go   rebuilds from the manifests
 //	command_test.go   quorate backup run in place of the manager, with its log in place of a status
 //	node_test.go      what happens to that command and its disk
+//	mishaps_test.go   short scripts for the command: shared stores, full disks and exit codes
 package model

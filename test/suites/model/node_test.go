@@ -3,7 +3,6 @@ package model
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/test/harness/etcdcluster"
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
@@ -99,6 +97,10 @@ func (h *history) freeSpace() int64 {
 
 // fillDisk lets another program take all of the disk, or half of what the command has to leave.
 func (h *history) fillDisk() bool {
+	if !canMount() && !h.isBrief {
+		return false
+	}
+	h.needMounts()
 	h.note("the disk runs full")
 	h.disturbed.begin()
 	ballast := filepath.Join(h.command.disk, "ballast")
@@ -162,7 +164,7 @@ func (h *history) switchToCron(meanwhile func()) bool {
 	meanwhile()
 	h.write()
 	h.note("run the command once")
-	h.must(errorOf(h.runOnce()))
+	h.must(errorOf(h.runOnce("--override-retention")))
 	e := h.timeline.current()
 	if taken := h.list().Snapshots[0]; taken.Revision != e.revision() {
 		h.fail(exactKeys, "the new snapshot has revision %d, want %d", taken.Revision, e.revision())
@@ -208,34 +210,9 @@ func (h *history) runSecondCommand() bool {
 	return true
 }
 
-// Without a status, the newest snapshot in the store must not make each run begin another history, which would never be pruned.
-func TestCommandKeepsItsHistoryBesideAnotherCluster(t *testing.T) {
-	h := newHistory(t, commandBackup, 1, &tally{})
-	h.replicas = 1
-	h.setUp()
-	other := h.newCluster()
-	h.found(other, []*etcdcluster.Member{other.Member("other")}, "")
-	for _, c := range []*etcdcluster.Cluster{h.external, other, h.external, other, h.external} {
-		h.must(errorOf(h.runOnce("--endpoints", c.Running()[0].ClientURL)))
-	}
-	paths, _ := filepath.Glob(h.pathOf("*.json"))
-	histories := map[string]int{}
-	for _, path := range paths {
-		var metadata struct{ EtcdUID string }
-		data, err := os.ReadFile(path)
-		h.must(cmp.Or(err, json.Unmarshal(data, &metadata)))
-		histories[metadata.EtcdUID]++
-	}
-	if len(paths) != 5 || len(histories) != 2 {
-		t.Errorf("want five snapshots of two histories, got %v", histories)
-	}
-}
-
 // A bucket has no lock, so a second command with the same name records and prunes too.
 func TestCommandsWithOneNameInABucket(t *testing.T) {
-	h := newHistory(t, commandBackup, 1, &tally{})
-	h.replicas = 1
-	h.setUp()
+	h := newCommandHistory(t, 1)
 	binary, err := s3.Binary(t.Context(), os.Stderr)
 	h.must(err)
 	server, err := s3.Start(t.Context(), binary, t.TempDir())
