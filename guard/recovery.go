@@ -140,7 +140,8 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
 	case stranger >= 0:
-		return strings.TrimSpace(fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd. %s", order.Without[stranger], p.sharingObstacle(e, order)))
+		refusal := fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd.", order.Without[stranger])
+		return strings.TrimSpace(refusal + " " + p.sharingObstacle(e, order))
 	}
 	return p.sharingObstacle(e, order)
 }

@@ -121,7 +121,8 @@ func isJoining(e *v1alpha1.Etcd) bool {
 // hasUnidentifiedMembers reports whether only the names show members of others, as in a status that an older manager has written.
 func (p RecoveryPlan) hasUnidentifiedMembers(e *v1alpha1.Etcd) bool {
 	members := MembersWithoutForeign(e)
-	return HasDuplicateNames(members) || slices.ContainsFunc(members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) })
+	return HasDuplicateNames(members) ||
+		slices.ContainsFunc(members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) })
 }
 
 const (
@@ -173,7 +174,8 @@ func (p RecoveryPlan) otherSideObstacle(e *v1alpha1.Etcd, order v1alpha1.EtcdOpe
 		return sharesItsCluster + "Only if all of them are lost for good and powered off, give them up with --without-foreign " +
 			JoinIDs(all) + " (spec.withoutForeign)."
 	case len(unchecked) > 0 && e.Annotations[v1alpha1.AnnotationSkipRestartCheck] != "true":
-		waive := shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name, v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite")
+		waive := shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name,
+			v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite")
 		return fmt.Sprintf("No agent could check whether these members still answer: %s. That takes a running pod with its data and an agent of "+
 			"this release. The check also fails while DNS does not respond, or another server answers at a member's address. "+
 			"If you are sure that they are powered off, waive the check with %q, and remove that annotation afterwards.",

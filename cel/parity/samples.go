@@ -89,7 +89,9 @@ var hints = map[string][]any{
 	"spec.retention":               {int64(1), int64(48), int64(48), int64(500)},
 	"spec.lifecycleExpirationDays": {int64(1), int64(15), int64(90), int64(3660)},
 
-	"spec.endpoints[*]": {"https://a.example.com:2379", "https://b.example.com:2379", "http://c.example.com:2379", "https://a.example.com:2380"},
+	"spec.endpoints[*]": {
+		"https://a.example.com:2379", "https://b.example.com:2379", "http://c.example.com:2379", "https://a.example.com:2380",
+	},
 
 	"spec.continuous.interval": {"4s", "5s", "30s", "10m", "11m"},
 	"spec.continuous.window":   {"10s", "24h", "24h", "720h"},

@@ -98,7 +98,10 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.StringVar(&o.RestoreNoProxy, "restore-no-proxy", "", "Stores that the pods of a restore reach directly, in the format of NO_PROXY. "+
 		"If this flag and both proxies are empty, RestoreReady is checked with the manager's own proxy settings.")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
-	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll), "What this process runs: all, controllers, webhook or external-backups. A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA. external-backups serves only ExternalEtcdBackups, and needs no webhook.")
+	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll),
+		"What this process runs: all, controllers, webhook or external-backups. "+
+			"A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA. "+
+			"external-backups serves only ExternalEtcdBackups, and needs no webhook.")
 	flags.StringSliceVar(&o.WatchNamespaces, "watch-namespaces", nil, "Namespaces whose objects the controllers reconcile. Defaults to all namespaces.")
 	flags.BoolVar(&o.DisableEtcd, "disable-etcd", false, "Do not run the controllers for Etcds and their backups and operations.")
 	flags.BoolVar(&o.DisableTalos, "disable-talos", false, "Do not run the controllers for Talos clusters, machines, backups and operations.")

@@ -48,7 +48,8 @@ func CheckLinkProxy(text string) error {
 		return errors.New("expected a URL such as http://proxy.example.com:3128")
 	}
 	own := httpproxy.FromEnvironment()
-	if secret := secretOf(proxy); secret != "" && (secret == secretOf(parseProxy(own.HTTPProxy)) || secret == secretOf(parseProxy(own.HTTPSProxy))) {
+	if secret := secretOf(proxy); secret != "" &&
+		(secret == secretOf(parseProxy(own.HTTPProxy)) || secret == secretOf(parseProxy(own.HTTPSProxy))) {
 		return errors.New("the URL has the password of the manager's own proxy, which an Etcd's users could then read; use another account")
 	}
 	return nil

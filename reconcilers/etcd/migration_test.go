@@ -257,7 +257,8 @@ func TestDeletionDuringTheJoinStopsThePods(t *testing.T) {
 		if l.deleteEtcd(); !l.isReleasedWithin(10) {
 			l.fatal("the Etcd has not gone")
 		}
-		if *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 || len(l.memberPods()) > 0 || slices.ContainsFunc(l.members(), func(m guard.Member) bool { return m.Learner }) {
+		if *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 || len(l.memberPods()) > 0 ||
+			slices.ContainsFunc(l.members(), func(m guard.Member) bool { return m.Learner }) {
 			l.fatal("a pod can still join")
 		}
 	})

@@ -227,7 +227,8 @@ func TestStoreCheckPassesTheProxyOn(t *testing.T) {
 	if _, err := checker.Check(t.Context(), storecheck.Request{Operation: "first", Founder: "main-0", Identity: "store", Link: sign}); err != nil {
 		t.Fatal(err)
 	}
-	if link := render.LinkOf(one[*corev1.Pod](l.apiStore, "main-store")); link.Proxy != proxy || !strings.Contains(checker.Apply.StoreLink, proxy) {
+	if link := render.LinkOf(one[*corev1.Pod](l.apiStore, "main-store")); link.Proxy != proxy ||
+		!strings.Contains(checker.Apply.StoreLink, proxy) {
 		t.Errorf("the pod has the link %+v, and the agents have %s", link, checker.Apply.StoreLink)
 	}
 }

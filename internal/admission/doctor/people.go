@@ -81,7 +81,8 @@ func (r RBAC) holders(p Power, n Names) (names []string) {
 			if s.Kind == rbacv1.ServiceAccountKind && s.Namespace == "" {
 				s.Namespace = b.namespace
 			}
-			if name := subjectName(s) + where; !isController(s, n) && !kubernetesOwn(Grant{Subject: s, BuiltIn: b.isBuiltInFor(s)}) && !slices.Contains(names, name) {
+			if name := subjectName(s) + where; !isController(s, n) &&
+				!kubernetesOwn(Grant{Subject: s, BuiltIn: b.isBuiltInFor(s)}) && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}

@@ -91,7 +91,8 @@ func TestWebhookInTheHostNetwork(t *testing.T) {
 		t.Errorf("the pod is %v", d.Spec.Template.Spec)
 	}
 	want := []string{"manager", "--health-bind-address=127.0.0.1:10271", "--metrics-bind-address=127.0.0.1:10272"}
-	if probe := webhook.ReadinessProbe.HTTPGet; !slices.Equal(webhook.Args, want) || probe.Host != "127.0.0.1" || probe.Port.IntValue() != 10271 {
+	if probe := webhook.ReadinessProbe.HTTPGet; !slices.Equal(webhook.Args, want) ||
+		probe.Host != "127.0.0.1" || probe.Port.IntValue() != 10271 {
 		t.Errorf("the arguments are %q, and the probe is %v", webhook.Args, probe)
 	}
 }

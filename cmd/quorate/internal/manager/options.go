@@ -157,7 +157,8 @@ func (o Options) Validate() error {
 		}
 	}
 	if !slices.Contains([]string{"", RoleAll, RoleControllers, RoleWebhook, RoleExternalBackups}, o.Role) {
-		return fmt.Errorf("%w: --role must be %s, %s, %s or %s, got %q", ErrOptions, RoleAll, RoleControllers, RoleWebhook, RoleExternalBackups, o.Role)
+		return fmt.Errorf("%w: --role must be %s, %s, %s or %s, got %q",
+			ErrOptions, RoleAll, RoleControllers, RoleWebhook, RoleExternalBackups, o.Role)
 	}
 	if err := store.CheckLinkProxy(o.RestoreHTTPProxy); err != nil {
 		return fmt.Errorf("%w: --restore-http-proxy: %w", ErrOptions, err)

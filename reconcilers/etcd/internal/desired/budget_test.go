@@ -37,7 +37,8 @@ func allSides(namespace string, firstID uint64) (sides []side) {
 				}
 				id++
 				s.pods = append(s.pods, pod)
-				s.voters = append(s.voters, guard.Member{ID: id, Name: pod.Name, PeerURLs: []string{names.PeerURL(pod.Name)}, Started: true, Healthy: isUp})
+				urls := []string{names.PeerURL(pod.Name)}
+				s.voters = append(s.voters, guard.Member{ID: id, Name: pod.Name, PeerURLs: urls, Started: true, Healthy: isUp})
 			}
 			sides = append(sides, s)
 		}

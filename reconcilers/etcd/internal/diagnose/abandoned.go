@@ -36,8 +36,8 @@ func AbandonedMembers(s *state.Observed) string {
 				names, ids = append(names, m.Label()), append(ids, string(etcdclient.FormatID(m.ID)))
 			}
 		}
-		return fmt.Sprintf("%s. The cluster still lists %s. Check that their pods are gone for good. Run etcdctl member remove for each of these IDs: %s.",
-			cause, conditions.List(names, 5), strings.Join(ids, ", "))
+		return fmt.Sprintf("%s. The cluster still lists %s. Check that their pods are gone for good. "+
+			"Run etcdctl member remove for each of these IDs: %s.", cause, conditions.List(names, 5), strings.Join(ids, ", "))
 	}
 	for _, m := range s.Etcd.Status.ForeignMembers {
 		names = append(names, cmp.Or(m.Name, string(m.ID)))

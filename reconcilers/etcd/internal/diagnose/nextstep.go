@@ -77,8 +77,9 @@ func NextStep(s *state.Observed) Advice {
 	}
 	transition := ""
 	if len(order.WithoutForeign) > 0 {
-		first, transition = append(first, "Nothing is lost if the other side's members return: "+guard.DescribeForeign(s.Etcd, order.WithoutForeign),
-			"If they will not return, make sure that they are powered off, because Quorate cannot tell a lost side from a broken link"), "Then, "
+		first = append(first, "Nothing is lost if the other side's members return: "+guard.DescribeForeign(s.Etcd, order.WithoutForeign),
+			"If they will not return, make sure that they are powered off, because Quorate cannot tell a lost side from a broken link")
+		transition = "Then, "
 	}
 	if len(l.gone) > 0 {
 		if order.Kind == v1alpha1.OperationRestore || !canRegainQuorum(s.Etcd, v1alpha1.EtcdOperationSpec{}) {

@@ -30,7 +30,8 @@ func sourceProblems(s *state.Observed, source *etcdclient.View) []string {
 			"If they run in another Kubernetes cluster, create this Etcd with another name or in another namespace. " +
 			"Only if a deleted Etcd has left them behind, remove them with etcdctl member remove."}
 	}
-	return slices.Concat(memberProblems(source), alarmProblems(source), schemeProblems(s, source), sizeProblems(s, source), releaseProblems(s, source))
+	return slices.Concat(memberProblems(source), alarmProblems(source),
+		schemeProblems(s, source), sizeProblems(s, source), releaseProblems(s, source))
 }
 
 // releaseProblems is about the releases that resolve even equal peer URLs when they join, and fail at the other side's DNS names.
