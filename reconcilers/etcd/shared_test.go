@@ -151,3 +151,19 @@ func TestMoveNeedsAReleaseThatCanJoin(t *testing.T) {
 	m.run(1)
 	m.wantError(v1alpha1.ErrSourceNotReady, "to 3.5.6 or later")
 }
+
+// The last member list has a foreign main-0, and no duplicate name that would show that.
+func TestDecommissionedSourceIsLeftAloneBesideANamesake(t *testing.T) {
+	withEachPartner(t, func(t *testing.T, partner visibility) {
+		l := settledLife(t, 2)
+		l.joinedBy("main", 1, partner)
+		l.removeOwn("main-0")
+		l.passWithQuorum(2)
+		wantNoRestart := l.unchanged(0)
+		l.removeOwn("main-1")
+		l.loseMemberList()
+		l.passWithQuorum(8)
+		l.wantStatus("All members of this Etcd have been removed")
+		wantNoRestart()
+	})
+}

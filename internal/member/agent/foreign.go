@@ -31,10 +31,12 @@ type ForeignMember struct {
 	Silent  bool `json:"silent,omitempty"`
 }
 
+type peerURLsByID = map[uint64][]string
+
 // loggedPeerURLs applies the later changes to the peer URLs of the last snapshot. Removed members stay, because a removal
 // may not be committed. etcd may have rejected an update, so the earlier URLs stay too.
-func loggedPeerURLs(last *raftpb.Snapshot, history rejoin.History) map[uint64][]string {
-	urls := map[uint64][]string{}
+func loggedPeerURLs(last *raftpb.Snapshot, history rejoin.History) peerURLsByID {
+	urls := peerURLsByID{}
 	listed, _ := raftsnap.MembersIn(last.GetData()) // A young log has no snapshot. A member without URLs counts as unchecked.
 	for id, member := range listed {
 		urls[id] = member.PeerURLs
@@ -51,7 +53,7 @@ func loggedPeerURLs(last *raftpb.Snapshot, history rejoin.History) map[uint64][]
 }
 
 // checkForeign tries the peer URLs of the members that do not belong to the Etcd of the named member.
-func (c *Config) checkForeign(ctx context.Context, resolver *net.Resolver, name string, urls map[uint64][]string) []ForeignMember {
+func (c *Config) checkForeign(ctx context.Context, resolver *net.Resolver, name string, self rejoin.ID, urls peerURLsByID) []ForeignMember {
 	var own []string
 	for ordinal := range 10 { // An ordinal has one digit.
 		own = append(own, named(c.PeerURLs, name[:strings.LastIndex(name, "-")+1]+strconv.Itoa(ordinal))...)
@@ -61,6 +63,9 @@ func (c *Config) checkForeign(ctx context.Context, resolver *net.Resolver, name 
 		if len(peerURLs) > 0 && !slices.ContainsFunc(peerURLs, func(u string) bool { return slices.Contains(own, u) }) {
 			ids = append(ids, id)
 		}
+	}
+	if slices.Contains(ids, uint64(self)) { // The volume was copied from another namespace, so its log is not about this Etcd.
+		return nil
 	}
 	slices.Sort(ids)
 	return parallel.Map(ids, func(id uint64) ForeignMember {

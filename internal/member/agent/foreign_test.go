@@ -56,8 +56,11 @@ func TestForeignMemberIsSilentOnlyIfNothingAnswers(t *testing.T) {
 		"an unreadable certificate":        {&TLS{}, []string{running}, unknown},
 	} {
 		c := &Config{PeerURLs: []string{running + "/{name}"}, Cluster: Cluster{ID: linkedCluster}, outside: Outside{TLS: tc.files}}
-		if got := c.checkForeign(t.Context(), brokenDNS, "main-0", map[uint64][]string{1: tc.urls}); !slices.Equal(got, tc.want) {
+		if got := c.checkForeign(t.Context(), brokenDNS, "main-0", 7, map[uint64][]string{1: tc.urls}); !slices.Equal(got, tc.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, tc.want)
+		}
+		if got := c.checkForeign(t.Context(), brokenDNS, "main-0", 1, peerURLsByID{1: tc.urls}); len(got) > 0 {
+			t.Errorf("%s: the agent's own member counts as foreign", name)
 		}
 	}
 }

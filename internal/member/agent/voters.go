@@ -42,7 +42,8 @@ func (a *Agent) readVoters(ctx context.Context) ([]uint64, []ForeignMember, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	history, err := rejoin.ReadHistory(ctx, c.DataDir, rejoin.ReadDisk(c.DataDir).MemberID, false)
+	self := rejoin.ReadDisk(c.DataDir).MemberID
+	history, err := rejoin.ReadHistory(ctx, c.DataDir, self, false)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -50,7 +51,7 @@ func (a *Agent) readVoters(ctx context.Context) ([]uint64, []ForeignMember, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	foreign := c.checkForeign(ctx, net.DefaultResolver, a.Name, loggedPeerURLs(last, history))
+	foreign := c.checkForeign(ctx, net.DefaultResolver, a.Name, self, loggedPeerURLs(last, history))
 	return votersAfter(last.GetMetadata().GetConfState().GetVoters(), history), foreign, nil
 }
 

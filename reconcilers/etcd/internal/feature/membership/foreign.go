@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/internal/base/parallel"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/agent"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -18,10 +17,6 @@ import (
 func (r *Reconciler) RecordForeignMembers(ctx context.Context) error {
 	s, status := r.State, r.Out.Status
 	if s.View != nil {
-		return nil
-	}
-	if diagnose.WasDecommissioned(s) {
-		status.ForeignMembers = nil
 		return nil
 	}
 	reports := parallel.Map(guard.NewestLogs(status.Disks), func(disk v1alpha1.MemberDisk) agent.VotersReport {
