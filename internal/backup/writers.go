@@ -41,3 +41,18 @@ func (c Catalog) withOtherWindows(cutoff, now time.Time) time.Time {
 	}
 	return cutoff
 }
+
+// HasChangingWriter reports whether the three newest snapshots are of three writers, and this writer has no other snapshot.
+func (c Catalog) HasChangingWriter(id string) bool {
+	const newest = 3
+	writers := map[string]bool{}
+	for i, e := range c.Taken {
+		switch {
+		case i < newest && e.Writer != nil:
+			writers[e.Writer.ID] = true
+		case e.IsWrittenBy(id):
+			return false
+		}
+	}
+	return len(writers) == newest
+}

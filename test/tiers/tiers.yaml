@@ -171,7 +171,7 @@ packages:
 
   - path: test/suites/model
     default: long
-    ci: [TestFixedSeeds]
+    ci: [TestCommandKeepsItsHistoryBesideAnotherCluster, TestCommandKeepsWhatOtherFlagsKeep, TestFixedSeeds]
     minutes: 3
     alone:
       TestCommand: 5

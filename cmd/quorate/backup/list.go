@@ -171,8 +171,12 @@ func (o *options) printLatest(cmd *cobra.Command, ranges bool) error {
 	// Without a line for an etcd that has restarted empty, the store of a backup that stopped long ago would seem the newest.
 	if e, is := errors.AsType[*changes.SuccessorError](err); is {
 		fmt.Fprintf(w.stderr, "Warning: %s: %v.\n", location, w.explainRefusal(err))
-		flags = fmt.Sprintf("--snapshot %s --revision %d", e.EarlierSnapshot, e.EarlierRevision)
-		request.Target = &v1alpha1.RestoreTarget{BaseSnapshot: v1alpha1.SnapshotName(e.EarlierSnapshot), Revision: e.EarlierRevision}
+		base, revision := e.EarlierSnapshot, e.EarlierRevision
+		if e.MayContinue {
+			base, revision = e.Snapshot, e.Revision
+		}
+		flags = fmt.Sprintf("--snapshot %s --revision %d", base, revision)
+		request.Target = &v1alpha1.RestoreTarget{BaseSnapshot: v1alpha1.SnapshotName(base), Revision: revision}
 		selected, err = w.repository.Select(ctx, request)
 	}
 	if err != nil {

@@ -16,6 +16,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/backup/standalone"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/recorded"
 )
 
 func TestRunRefuses(t *testing.T) {
@@ -108,6 +110,23 @@ func TestListLatest(t *testing.T) {
 	w.says(2, "list --latest", "--latest needs --store")
 	w.storesHistory(threeOClock, "external:main", "/after-the-loss")
 	w.says(0, "list --latest"+fromStore, "did not start with", "14\t2030-01-02T14:03:00Z\tbucket\t--snapshot "+twoOClock+" --revision 14\n")
+}
+
+func TestListLatestAfterTheWriterHasChanged(t *testing.T) {
+	w := newStoreWorld(t)
+	for name, keys := range map[string][]string{
+		"etcd-20300102T160000Z.snapshot.age": {"/a"}, "etcd-20300102T170000Z.snapshot.age": {"/a", "/b"},
+	} {
+		at, _ := snapshot.ParseName(name)
+		m := snapshot.Meta{
+			Name: name, Time: at, Namespace: "factory", Cluster: "external:node", EtcdUID: name, EtcdClusterID: "c2",
+			Revision: sample.Revision, OldestRevision: 1, External: &snapshot.External{}, Writer: &snapshot.Writer{ID: name},
+		}
+		sample.Put(t, w.store, w.key, m)
+		recorded.After(t, w.store, w.key, m, keys...)
+	}
+	w.says(0, "list --latest --source factory/external:node"+fromStore,
+		"from another writer", "bucket\t--snapshot etcd-20300102T170000Z.snapshot.age")
 }
 
 // The packages that the command shares with the controller word their messages for a resource.

@@ -384,6 +384,11 @@ func (w *workspace) explainRefusal(err error) error {
 		return errors.New(e.Explain("--revision") + ". For verify and diff, pass the snapshot as an argument instead")
 	}
 	if e, is := errors.AsType[*changes.SuccessorError](err); is {
+		if e.MayContinue {
+			return fmt.Errorf("the newest state is from another writer, such as a renamed machine. If etcd has kept its data, use "+
+				"--snapshot %s --revision %d. Only if etcd was emptied at that time, use --snapshot %s --revision %d",
+				e.Snapshot, e.Revision, e.EarlierSnapshot, e.EarlierRevision)
+		}
 		return fmt.Errorf("the newest state is of a cluster that did not start with the data of its predecessor. "+
 			"For the predecessor's data, use --snapshot %s --revision %d. For the newest state, use --snapshot %s --revision %d",
 			e.EarlierSnapshot, e.EarlierRevision, e.Snapshot, e.Revision)

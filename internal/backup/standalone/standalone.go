@@ -155,6 +155,9 @@ func RunOnce(ctx context.Context, c Config) error {
 		return errors.New("no snapshot was taken")
 	case r.outcome.Problem != nil || meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionRetentionFailed):
 		return errors.New("the snapshot was taken and verified, but the pruning has failed")
+	case r.outcome.Catalog != nil && r.outcome.Catalog.HasChangingWriter(c.Writer):
+		return errors.New("the snapshot was taken and verified, but nothing is pruned, " +
+			"because each run has another writer; pass a fixed --writer")
 	}
 	return nil
 }

@@ -58,6 +58,8 @@ type SuccessorError struct {
 	// Snapshot leads to the successor's Revision, and EarlierSnapshot to the predecessor's EarlierRevision.
 	Snapshot, EarlierSnapshot string
 	Revision, EarlierRevision int64
+	// MayContinue is set if another writer may merely have continued to back up the same cluster.
+	MayContinue bool
 	// sharesSource is set if latest cannot tell the two apart even with a named base.
 	sharesSource bool
 }
@@ -82,6 +84,7 @@ func (x *Index) checkSuccessor(p Point) error {
 			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: s.Base.Name, EarlierRevision: s.Revision}
 		}
 	}
+	var doubt error
 	for _, l := range slices.Backward(x.lives()) {
 		earlier := l.newestBackup()
 		if earlier == nil || !earlier.Time.Before(p.Base.Time) {
@@ -91,11 +94,27 @@ func (x *Index) checkSuccessor(p Point) error {
 		isRecreated := earlier.EtcdUID != p.Base.EtcdUID && (earlier.EtcdClusterID != p.Base.EtcdClusterID || earlier.External != nil)
 		// Talos has no UID, and keeps its cluster ID if it is bootstrapped again.
 		isSetBack := WritesUpTo(earlier.revision) > p.Revision && (p.Base.EtcdUID == "" || earlier.EtcdUID != p.Base.EtcdUID)
-		if isSetBack || isRecreated && LacksEarlierData(l.last, WithoutRecoveries(origin, p.Revision)) {
-			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: earlier.Name, EarlierRevision: l.last, sharesSource: earlier.source == sourceOf(&p.Base)}
+		lacksData := isSetBack || isRecreated && LacksEarlierData(l.last, WithoutRecoveries(origin, p.Revision))
+		if !lacksData {
+			continue
+		}
+		refusal := &SuccessorError{
+			Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: earlier.Name, EarlierRevision: l.last,
+			MayContinue: p.Revision >= l.last && differInWriter(*earlier.Meta, p.Base), sharesSource: earlier.source == sourceOf(&p.Base),
+		}
+		if !refusal.MayContinue {
+			return refusal
+		}
+		if doubt == nil {
+			doubt = refusal
 		}
 	}
-	return nil
+	return doubt
+}
+
+// differInWriter reports whether two writers have taken snapshots of a cluster with the same ID.
+func differInWriter(a, b snapshot.Meta) bool {
+	return a.Writer != nil && b.Writer != nil && a.Writer.ID != b.Writer.ID && a.EtcdClusterID == b.EtcdClusterID
 }
 
 // lastStatesBeside returns EarlierEtcds as the backup of a snapshot's Etcd lists them, so that a plan comes to the same verdict.

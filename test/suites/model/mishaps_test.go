@@ -162,3 +162,14 @@ func TestLagOutlastsARestartOfTheCommand(t *testing.T) {
 	lag, err := strconv.ParseFloat(found[1], 64)
 	h.must(cmp.Or(err, require(lag >= least, "the lag is %f seconds, but nothing was stored for %f", lag, least)))
 }
+
+// A container has another host name in each run.
+func TestCommandWithAChangingWriter(t *testing.T) {
+	h := newCommandHistory(t, 1)
+	h.runTimes(1, "--writer=first")
+	h.runTimes(1, "--writer=second")
+	h.put(keys{"/orders/0": {value: h.newValue()}})
+	out, err := h.runOnce("--writer=third")
+	h.must(require(err != nil && out.says("each run has another writer"), "cron would not report that nothing is pruned: %s", out.stderr))
+	h.runTimes(1, "--writer=third")
+}
