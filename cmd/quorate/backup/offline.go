@@ -27,7 +27,7 @@ import (
 )
 
 const offlineHelp = `With --store instead of BACKUP, and --identity or --bundle, Kubernetes is not needed.
-` + cli.StoreCredentialsHelp
+` + cli.CredentialSourcesHelp
 
 const (
 	// unnamed is the name of a backup that is known only from its store. It is no valid name in Kubernetes.

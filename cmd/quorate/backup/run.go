@@ -32,7 +32,7 @@ It prunes only the snapshots that the same --writer has taken with the same sche
 The connection flags are those of etcdctl, and default to its variables, such as ETCDCTL_ENDPOINTS.
 Renewed certificates are loaded automatically. The signal SIGUSR1 requests a snapshot.
 
-` + cli.StoreCredentialsHelp + `
+` + cli.CredentialSourcesHelp + `
 
 Exit codes:
 

@@ -38,7 +38,7 @@ Otherwise it starts a new one, which requires --node-endpoint, and --snapshot or
 --to-time, --to-revision and --to-latest. Use --without for each control plane node that
 will stay powered off.
 
-` + cli.StoreCredentialsHelp + `
+` + cli.CredentialSourcesHelp + `
 
 Exit codes:
 
