@@ -48,7 +48,7 @@ cases:
   expect: deny
 - {name: a learner, live: {etcd: {status: {members: [{<<: *m0, role: learner}, *m1, *m2]}}}, expect: allow}
 - {name: only a foreign member has that name, live: {etcd: {status: {foreignMembers: [{id: a0, role: voter, reachability: Reachable}]}}}, expect: allow}
-- {name: another member is foreign, live: {etcd: {status: {foreignMembers: [{id: a1, role: voter, reachability: Reachable}]}}}, expect: deny}
+- {name: another member is foreign, live: {etcd: {status: {foreignMembers: [{id: b0, role: voter, reachability: Reachable}]}}}, expect: deny}
 - {name: a pod without a member, old: {metadata: {name: orders-3}}, expect: allow}
 - {name: a member with wrong data, live: {etcd: {status: {repair: {corruptMembers: [a0]}}}}, expect: allow}
 - {name: other data was chosen, live: {etcd: {metadata: {annotations: {quorate.dev/trust-member: a1@1893596645}}}}, expect: allow}
