@@ -129,7 +129,7 @@ func defaultWriter(endpoints []string) (string, error) {
 		return "", fmt.Errorf("read the host name: %w; pass --writer", err)
 	}
 	machineID, _ := os.ReadFile("/etc/machine-id") // Most containers and other systems than Linux have none.
-	sum := sha256.Sum256(fmt.Appendf(nil, "quorate %s %s", machineID, slices.Sorted(slices.Values(endpoints))))
+	sum := sha256.Sum256(fmt.Appendf(nil, "quorate.dev/writer %s %s", machineID, slices.Sorted(slices.Values(endpoints))))
 	return fmt.Sprintf("%s-%x", host, sum[:6]), nil
 }
 
