@@ -47,7 +47,7 @@ const (
 	// regain quorum.
 	ErrVolumesLost ErrorCode = "ERR_VOLUMES_LOST"
 	// ErrVolumeTerminating means that a voting member's PVC was deleted, and exists only as
-	// long as its pod.
+	// long as its pod, or that the volume of such a PVC does not fit the PVC that replaces it.
 	ErrVolumeTerminating ErrorCode = "ERR_VOLUME_TERMINATING"
 	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"

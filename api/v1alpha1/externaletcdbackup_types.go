@@ -77,6 +77,12 @@ type ExternalEtcdBackupSpec struct {
 	// +kubebuilder:validation:Maximum=3660
 	LifecycleExpirationDays int32 `json:"lifecycleExpirationDays,omitempty"`
 
+	// compression is how new snapshots are compressed before they are encrypted:
+	// zstd or none. With zstd, a script needs `age -d | zstd -d` to get the
+	// snapshot, and Quorate before 0.6 cannot restore it. Defaults to none.
+	// +optional
+	Compression Compression `json:"compression,omitempty"`
+
 	// objectStore is where snapshots are stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
@@ -139,6 +145,7 @@ func (b *ExternalEtcdBackup) BackupSpec() TalosEtcdBackupSpec {
 	return TalosEtcdBackupSpec{
 		ClusterRef: LocalRef{Name: ExternalClusterPrefix + b.Name}, Schedule: b.Spec.Schedule, ObjectStore: b.Spec.ObjectStore, Continuous: b.Spec.Continuous,
 		Retention: b.Spec.Retention, Keep: b.Spec.Keep, LifecycleExpirationDays: b.Spec.LifecycleExpirationDays,
+		Compression: b.Spec.Compression,
 	}
 }
 

@@ -9,7 +9,8 @@ const (
 	// down. While the members have different data, it also lets a drain evict that pod.
 	AnnotationSkipProtection = "quorate.dev/skip-protection"
 	// AnnotationSkipRestartCheck on an Etcd, when set to "true", lets the controller stop a healthy
-	// pod without checking that a new pod can start. Setting it requires the verb override.
+	// pod without checking that a new pod can start. It also waives those checks of a repair, a
+	// restore, a recovery or a migration that cannot be made. Setting it requires the verb override.
 	AnnotationSkipRestartCheck = "quorate.dev/skip-restart-check"
 	// AnnotationAcceptMembers on an Etcd is a comma-separated list of member IDs that are known
 	// not to have been removed. Such a member may start without a quorum although its agent

@@ -63,6 +63,11 @@ type TalosEtcdBackupSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3660
 	LifecycleExpirationDays int32 `json:"lifecycleExpirationDays,omitempty"`
+	// compression is how new snapshots are compressed before they are encrypted:
+	// zstd or none. With zstd, a script needs `age -d | zstd -d` to get the
+	// snapshot, and Quorate before 0.6 cannot restore it. Defaults to none.
+	// +optional
+	Compression Compression `json:"compression,omitempty"`
 	// objectStore is where snapshots are stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
@@ -103,6 +108,16 @@ type StoreProvider string
 const (
 	ProviderS3    StoreProvider = "S3"
 	ProviderAzure StoreProvider = "Azure"
+)
+
+// Compression is how a snapshot is compressed before it is encrypted.
+// +kubebuilder:validation:Enum=none;zstd
+type Compression string
+
+// The kinds of compression.
+const (
+	CompressionNone Compression = "none"
+	CompressionZstd Compression = "zstd"
 )
 
 // ServerSideEncryption is how an S3 store encrypts the objects that it receives.
@@ -288,6 +303,11 @@ type Snapshot struct {
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	Size int64 `json:"size"`
+	// uncompressedSize is the size of a compressed snapshot after decompression,
+	// in bytes. It is unset if the snapshot is not compressed.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	UncompressedSize int64 `json:"uncompressedSize,omitempty"`
 	// revision is the etcd revision of the snapshot.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
@@ -373,6 +393,9 @@ type Snapshot struct {
 	// +kubebuilder:validation:MaxLength=71
 	MetadataSum string `json:"metadataSum,omitempty"`
 }
+
+// RestoredSize returns about how many bytes the snapshot takes on a disk, whether or not it is stored compressed.
+func (s Snapshot) RestoredSize() int64 { return max(s.Size, s.UncompressedSize) }
 
 // IsTaken reports whether the snapshot was taken as a backup of the cluster at its time. An imported or derived one has
 // older data, and a first part has the data that a restore replaces. None is a default of a restore or proof of a recent backup.

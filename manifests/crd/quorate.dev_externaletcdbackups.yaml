@@ -69,6 +69,15 @@ spec:
           spec:
             description: spec is the desired state of the backup.
             properties:
+              compression:
+                description: |-
+                  compression is how new snapshots are compressed before they are encrypted:
+                  zstd or none. With zstd, a script needs `age -d | zstd -d` to get the
+                  snapshot, and Quorate before 0.6 cannot restore it. Defaults to none.
+                enum:
+                - none
+                - zstd
+                type: string
               continuous:
                 description: |-
                   continuous records every change between snapshots, so that a restore can
@@ -708,6 +717,13 @@ spec:
                       description: time is when the snapshot was taken.
                       format: date-time
                       type: string
+                    uncompressedSize:
+                      description: |-
+                        uncompressedSize is the size of a compressed snapshot after decompression,
+                        in bytes. It is unset if the snapshot is not compressed.
+                      format: int64
+                      minimum: 0
+                      type: integer
                     undoOf:
                       description: |-
                         undoOf is set on the safety snapshot taken before a restore, and names
@@ -919,6 +935,13 @@ spec:
                       description: time is when the snapshot was taken.
                       format: date-time
                       type: string
+                    uncompressedSize:
+                      description: |-
+                        uncompressedSize is the size of a compressed snapshot after decompression,
+                        in bytes. It is unset if the snapshot is not compressed.
+                      format: int64
+                      minimum: 0
+                      type: integer
                     undoOf:
                       description: |-
                         undoOf is set on the safety snapshot taken before a restore, and names
