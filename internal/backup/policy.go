@@ -17,13 +17,17 @@ type Policy struct {
 	// Continuous is nil unless every change is recorded.
 	Continuous              *v1alpha1.ContinuousBackup
 	LifecycleExpirationDays int32
+	Compression             v1alpha1.Compression
 }
 
 // PolicyOf returns the policy of a backup resource.
 func PolicyOf(b v1alpha1.Backup) Policy {
 	spec := b.BackupSpec()
-	return Policy{spec.Schedule, spec.Retention, spec.Keep, spec.Continuous.DeepCopy(), spec.LifecycleExpirationDays}
+	return Policy{spec.Schedule, spec.Retention, spec.Keep, spec.Continuous.DeepCopy(), spec.LifecycleExpirationDays, spec.Compression}
 }
+
+// Compresses reports whether new snapshots are compressed.
+func (p Policy) Compresses() bool { return p.Compression == v1alpha1.CompressionZstd }
 
 // Interval returns how often recorded changes are uploaded.
 func (p Policy) Interval() time.Duration {

@@ -63,7 +63,7 @@ func (r Repository) Save(ctx context.Context, p changes.Point, o SaveOptions) (S
 	path := f.Path
 	if !o.Raw {
 		path, saved.Revision = filepath.Join(r.Scratch, "raised.db"), raised
-		if _, err := o.Worker.Reseal(ctx, f.Path, path, raised-f.Revision); err != nil {
+		if _, err := o.Worker.ResealInPlace(ctx, f.Path, path, f.Inspection, raised-f.Revision); err != nil {
 			return Saved{}, err
 		}
 	}
@@ -71,14 +71,17 @@ func (r Repository) Save(ctx context.Context, p changes.Point, o SaveOptions) (S
 }
 
 func (r Repository) buildToSave(ctx context.Context, p changes.Point, raw bool) (f changes.File, _ error) {
-	if !raw {
+	switch {
+	case raw && !p.IsSnapshot():
+		return r.BuildWithHistory(ctx, p)
+	case !raw && (!p.IsSnapshot() || p.Base.Digest == ""): // Older versions wrote no digest.
 		return r.Build(ctx, p)
 	}
-	if !p.IsSnapshot() {
-		return r.BuildWithHistory(ctx, p)
-	}
 	// The checksum shows that this is the file which the metadata describes, so it need not be read again.
-	f.Inspection = snapshot.Inspection{Revision: p.Revision, Compacted: p.Base.OldestRevision}
+	f.Inspection = snapshot.Inspection{Revision: p.Revision, Compacted: p.Base.OldestRevision, Keys: p.Base.Keys, Digest: p.Base.Digest}
+	if !raw {
+		f.Revision = p.Base.Revision // The database of an etcd that never had a key has 0, where the point has 1.
+	}
 	f.Path = filepath.Join(r.Scratch, "raw.db")
 	f.Erase = func() error { return os.Remove(f.Path) }
 	return f, r.downloadTo(ctx, f.Path, p.Base)
@@ -127,10 +130,14 @@ func (r Repository) Inspect(ctx context.Context, inspector stored.Inspector, m s
 		}
 		return f.Inspection, f.Erase()
 	}
-	found, err := stored.Prove(ctx, r.Store, r.Key, inspector, r.Scratch, m.Name)
+	path, erase, err := stored.Plain(ctx, r.Store, r.Key, r.Scratch, m)
+	if err != nil {
+		return snapshot.Inspection{}, err
+	}
+	found, err := inspector.Inspect(ctx, path)
 	// Older versions wrote a lower revision where the last one was compacted.
 	if err == nil && (found.Sum != m.PlainSum || found.Revision != max(m.Revision, found.Compacted)) {
 		err = fmt.Errorf("%w: its checksum or revision does not match its metadata", snapshot.ErrDamaged)
 	}
-	return found, err
+	return found, errors.Join(err, erase())
 }

@@ -110,7 +110,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		from.text = "the built snapshot. " + identityNote(b)
 		for _, s := range b.Status.AllSnapshots() { // The target is built from one of them.
 			if r.Snapshot == s.Name || r.Snapshot == "" && stored.KindOf(s).IsTaken() {
-				from.size = max(from.size, s.Size)
+				from.size = max(from.size, s.RestoredSize())
 			}
 		}
 	default:
@@ -123,7 +123,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 			p.Blocked = why
 			return p, nil
 		}
-		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.Size}
+		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.RestoredSize()}
 		p.addSnapshot(b, s, r.WithoutUndo)
 		if r.Snapshot == "" && isRestoredSince(e, s.Revision) {
 			p.Lost = append(p.Lost, "The newest snapshot is from before the last restore or recovery, so it may have the data that was "+
@@ -347,7 +347,7 @@ func chooseUnlisted(
 		return nil, s, fmt.Errorf("several EtcdBackups have more snapshots than they list; name the one that has %s with --backup", s.Name)
 	}
 	for _, other := range full[0].Status.AllSnapshots() { // The deadline needs an estimate.
-		s.Size = max(s.Size, other.Size)
+		s.Size = max(s.Size, other.RestoredSize())
 	}
 	return &full[0], s, nil
 }

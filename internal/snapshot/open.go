@@ -33,14 +33,14 @@ func Open(r io.Reader, k *Key, passphrases ...string) (io.Reader, error) {
 // snapshot is whole; with ErrDamaged, ErrTruncated or ErrChecksum if it is not; with
 // what r failed with. Open itself fails with these, ErrKey and ErrWorkFactor.
 func (k Keyring) Open(r io.Reader) (io.Reader, error) {
-	opened, err := k.Decrypt(r)
+	opened, _, err := k.Unpack(r, MaxUnpacked)
 	if err != nil {
 		return nil, err
 	}
 	return &checked{r: opened, trailer: newTrailer()}, nil
 }
 
-// Decrypt is like Open, but does not verify the checksum at the end of the plaintext.
+// Decrypt returns what age -d would.
 func (k Keyring) Decrypt(r io.Reader) (io.Reader, error) {
 	source := &sourced{r: r}
 	identities, err := k.identities()
@@ -106,7 +106,7 @@ func (k Keyring) Verify(r io.Reader) (Sealed, error) {
 	ciphered, plainly := newAside(cipher), newAside(plain)
 	defer plainly.Close()
 	defer ciphered.Close()
-	opened, err := k.Decrypt(io.TeeReader(r, ciphered))
+	opened, _, err := k.Unpack(io.TeeReader(r, ciphered), MaxUnpacked)
 	if err != nil {
 		return Sealed{}, err
 	}

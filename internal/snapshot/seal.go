@@ -24,27 +24,37 @@ type Sealed struct {
 // there cannot be taken for whole: ErrTruncated and ErrChecksum if the snapshot is
 // not whole, else what reading or writing failed with.
 func Seal(w io.Writer, r io.Reader, k *Key) (Sealed, error) {
-	plain, cipher := newTrailer(), newSummed()
-	plainly, ciphered := newAside(plain), newAside(cipher)
+	plain := &checked{r: r, trailer: newTrailer()}
+	sealed, err := Pack(w, plain, k, 0)
+	if err != nil {
+		return Sealed{}, err
+	}
+	sealed.PlainSize, sealed.PlainSum = plain.trailer.size, plain.trailer.whole()
+	return sealed, nil
+}
+
+// Pack is Seal for a snapshot whose checksum the caller has verified, and returns only Size and Sum. To have the snapshot
+// compressed, pass its size as sizeToCompress.
+func Pack(w io.Writer, r io.Reader, k *Key, sizeToCompress int64) (Sealed, error) {
+	cipher := newSummed()
+	ciphered := newAside(cipher)
 	defer ciphered.Close()
-	defer plainly.Close()
 	out := &failing{w: io.MultiWriter(w, ciphered)}
-	encrypted, err := k.Encrypt(out)
+	packed, err := k.Encrypt(out)
+	if err == nil && sizeToCompress > 0 {
+		packed, err = Compress(packed, sizeToCompress)
+	}
 	if err != nil {
 		return Sealed{}, out.explain(err)
 	}
-	if _, err := io.CopyBuffer(io.MultiWriter(plainly, encrypted), onlyReader{r}, make([]byte, blockSize)); err != nil {
+	if _, err := io.CopyBuffer(onlyWriter{packed}, onlyReader{r}, make([]byte, blockSize)); err != nil {
 		return Sealed{}, out.explain(err)
 	}
-	plainly.Close()
-	if err := plain.check(); err != nil {
-		return Sealed{}, fmt.Errorf("read the snapshot: %w", err)
-	}
-	if err := encrypted.Close(); err != nil {
+	if err := packed.Close(); err != nil {
 		return Sealed{}, out.explain(err)
 	}
 	ciphered.Close()
-	return Sealed{PlainSize: plain.size, Size: cipher.size, PlainSum: plain.whole(), Sum: cipher.text()}, nil
+	return Sealed{Size: cipher.size, Sum: cipher.text()}, nil
 }
 
 // Encrypt encrypts to the key and its further recipients. Closing the result writes the last part.
@@ -70,6 +80,9 @@ func (f *failing) Write(p []byte) (int, error) {
 func (f *failing) explain(err error) error {
 	if f.err != nil {
 		return fmt.Errorf("write the encrypted snapshot: %w", f.err)
+	}
+	if errors.Is(err, ErrDamaged) { // The check of the sum has named the action.
+		return err
 	}
 	return fmt.Errorf("read the snapshot: %w", err)
 }

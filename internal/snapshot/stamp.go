@@ -26,7 +26,7 @@ func (s stamp) Wrap([]byte) ([]*age.Stanza, error) {
 	return []*age.Stanza{{Type: stampKind, Args: []string{hex.EncodeToString(s)}}}, nil
 }
 
-// Stamping returns a key for Seal alone, which states in the header that the snapshot with this checksum was made from origin.
+// Stamping returns a key for Seal and Pack alone, which states in the header that the snapshot with this checksum was made from origin.
 func (k *Key) Stamping(origin, plainSum string) *Key {
 	with := *k
 	with.others = append([]age.Recipient{stamp(k.Tag(stampKind, origin, plainSum))}, k.others...)
@@ -34,26 +34,21 @@ func (k *Key) Stamping(origin, plainSum string) *Key {
 }
 
 // CheckStamp reads an encrypted snapshot, and returns what Seal returned for it. It fails with ErrUnproved unless the
-// snapshot has this key's stamp for origin, and like Open and Check.
+// snapshot has this key's stamp for origin, and like Verify.
 func (k *Key) CheckStamp(r io.Reader, origin string) (Sealed, error) {
-	cipher := newSummed()
-	object := bufio.NewReader(io.TeeReader(r, cipher))
+	object := bufio.NewReader(r)
 	header, err := object.Peek(stampWithin)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return Sealed{}, err
 	}
 	_, rest, _ := strings.Cut(string(header), "\n-> "+stampKind+" ")
 	encoded, _, _ := strings.Cut(rest, "\n")
-	plain, err := Open(object, k)
+	sealed, err := Verify(object, k)
 	if err != nil {
 		return Sealed{}, err
 	}
-	size, sum, err := Check(plain)
-	if err != nil {
-		return Sealed{}, err
-	}
-	if tag, err := hex.DecodeString(encoded); err != nil || !k.HasTag(tag, stampKind, origin, sum) {
+	if tag, err := hex.DecodeString(encoded); err != nil || !k.HasTag(tag, stampKind, origin, sealed.PlainSum) {
 		return Sealed{}, fmt.Errorf("%w: its header has no valid stamp", ErrUnproved)
 	}
-	return Sealed{PlainSize: size, Size: cipher.size, PlainSum: sum, Sum: cipher.text()}, nil
+	return sealed, nil
 }

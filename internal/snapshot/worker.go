@@ -40,25 +40,44 @@ func (w *Worker) Inspect(ctx context.Context, path string) (Inspection, error) {
 	return found, nil
 }
 
+// InspectVerified is Inspect for a file whose checksum the caller has verified while writing it. The result has no Size and no Sum.
+func (w *Worker) InspectVerified(ctx context.Context, path string) (found Inspection, _ error) {
+	if err := w.ask(ctx, Job{Do: JobInspect, Path: path, IsVerified: true}, &found); err != nil {
+		return Inspection{}, fmt.Errorf("inspect the snapshot: %w", err)
+	}
+	return found, nil
+}
+
 // Reseal makes of the snapshot in one that begins at a revision that is higher by bump,
 // with all before it marked as compacted: whoever watches from before is told so, and
 // lists again. It needs as much room again beside out, which is there only once it
 // is whole.
-func (w *Worker) Reseal(ctx context.Context, in, out string, bump int64) (made Resealed, err error) {
-	out, err = filepath.Abs(out)
+func (w *Worker) Reseal(ctx context.Context, in, out string, bump int64) (Resealed, error) {
+	return w.reseal(ctx, Job{Do: JobReseal, Path: in, Out: out, Bump: bump})
+}
+
+// ResealInPlace is Reseal for a verified file of known content. It moves the file instead of copying it, and compares the
+// result with that content's revision, number of keys and digest.
+func (w *Worker) ResealInPlace(ctx context.Context, in, out string, content Inspection, bump int64) (Resealed, error) {
+	known := Inspection{Revision: content.Revision, Keys: content.Keys, Digest: content.Digest}
+	return w.reseal(ctx, Job{Do: JobReseal, Path: in, Out: out, Bump: bump, IsVerified: true, Content: &known})
+}
+
+func (w *Worker) reseal(ctx context.Context, job Job) (made Resealed, err error) {
+	job.Out, err = filepath.Abs(job.Out)
 	if err != nil {
 		return Resealed{}, fmt.Errorf("reseal the snapshot: %w", err)
 	}
-	scratch := out + ".scratch"
-	if err := fresh(scratch); err != nil {
+	job.Scratch = job.Out + ".scratch"
+	if err := fresh(job.Scratch); err != nil {
 		return Resealed{}, fmt.Errorf("reseal the snapshot: %w: %w", ErrWorker, err)
 	}
 	defer func() {
-		if gone := os.RemoveAll(scratch); gone != nil && err == nil {
+		if gone := os.RemoveAll(job.Scratch); gone != nil && err == nil {
 			err = fmt.Errorf("reseal the snapshot: remove the scratch directory: %w", gone)
 		}
 	}()
-	if err := w.ask(ctx, Job{Do: JobReseal, Path: in, Scratch: scratch, Out: out, Bump: bump}, &made); err != nil {
+	if err := w.ask(ctx, job, &made); err != nil {
 		return Resealed{}, fmt.Errorf("reseal the snapshot: %w", err)
 	}
 	return made, nil
@@ -157,6 +176,9 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 		step, size = "building the snapshot", size+job.Limits.Growth/ReplayGrowth/2
 		job.Limits.Time, job.Limits.Memory = job.Limits.Time*time.Duration(1+size>>30), job.Limits.Memory+size/64
 	}
+	if job.IsVerified {
+		passes = 1
+	}
 	limited, cancel := progress.WithTimeout(ctx, job.Limits.Time)
 	defer cancel()
 	c, err := start(limited, w.Command, job)
@@ -253,6 +275,9 @@ type Job struct {
 	// Entries and Revision are the arguments of Rebuild.
 	Entries  string `json:"entries,omitempty"`
 	Revision int64  `json:"revision,omitempty"`
+	// IsVerified spares the pass for the checksum. Content is the argument of ResealInPlace.
+	IsVerified bool        `json:"isVerified,omitempty"`
+	Content    *Inspection `json:"content,omitempty"`
 	// Member and Cluster are the arguments of BuildDataDir.
 	Member  string         `json:"member,omitempty"`
 	Cluster InitialCluster `json:"cluster,omitempty"`

@@ -243,7 +243,7 @@ func (c comparison) Sources() preflight.Sources {
 func (comparison) Alarms(context.Context) ([]string, error) { return nil, nil }
 func (comparison) Close() error                             { return nil }
 
-func (c comparison) Inspect(ctx context.Context, name string) (snapshot.Inspection, error) {
+func (c comparison) Inspect(ctx context.Context, name string, _ int64) (snapshot.Inspection, error) {
 	return c.worker.Inspect(ctx, name)
 }
 

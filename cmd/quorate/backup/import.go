@@ -53,7 +53,7 @@ name is printed. Use that name in spec.etcd.restoreFrom, or with quorate restore
 
 An ExternalEtcdBackup accepts a file too, for quorate backup save.
 
-The file may be compressed with gzip, or be the only file in a ZIP archive.
+The file may be compressed with gzip or zstd, or be the only file in a ZIP archive.
 
 The EtcdBackup's Etcd does not have to exist yet. You need permission to get the EtcdBackup
 and its Secrets, and this machine must be able to reach the object store. With permission to
@@ -103,6 +103,7 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 	now := o.now().UTC().Truncate(time.Second)
 	meta, err := stored.Taking{Store: s, Key: keys.Key, Inspector: o.inspector, Scratch: how.Scratch, Now: o.now}.Import(ctx, snapshot.Meta{
 		Name: snapshot.SnapshotName(now), Time: now, Namespace: namespace, Cluster: b.BackupSpec().ClusterRef.Name, KeyFingerprint: keys.Key.Fingerprint(),
+		Compressed: b.BackupSpec().Compression == v1alpha1.CompressionZstd,
 	}, file.Path)
 	if err != nil {
 		return fmt.Errorf("import %s: %w", path, progress.Explain(ctx, err))

@@ -47,6 +47,8 @@ func (o *runOptions) addFlags(flags *pflag.FlagSet) {
 		"Defaults to one that follows from the host name, the machine ID and --endpoints.")
 	flags.StringVar(&o.identity, "identity", "", "File with the age identity that encrypts and signs; see quorate backup keygen. Required.")
 	flags.StringSliceVar(&o.recipients, "recipient", nil, "Further age recipient that can decrypt the snapshots. May be repeated.")
+	flags.StringVar((*string)(&o.policy.Compression), "compression", string(v1alpha1.CompressionZstd),
+		"How to compress snapshots and recorded changes: zstd or none.")
 	flags.BoolVar(&o.once, "once", false, "Take one verified snapshot, prune, and exit.")
 
 	flags.StringSliceVar(&o.etcd.Endpoints, "endpoints", []string{"127.0.0.1:2379"}, "Client URLs of etcd.")
@@ -142,6 +144,8 @@ func (o *runOptions) checkPolicy(flags *pflag.FlagSet) error {
 		}
 	}
 	switch interval, window := o.continuous.Interval.Duration, o.continuous.Window.Duration; {
+	case !o.policy.Compresses() && o.policy.Compression != v1alpha1.CompressionNone:
+		return errors.New("--compression must be zstd or none")
 	case o.policy.LifecycleExpirationDays != 0 && o.store.Settings() == nil:
 		return errors.New("--lifecycle-expiration-days needs a bucket, because nothing would prune a directory")
 	case interval == 0 && flags.Changed("window"):

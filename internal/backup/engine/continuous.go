@@ -143,6 +143,9 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 	config := recorder.Config{
 		Sources: cluster.Members, Archive: c.contents.repository().Archive, Interval: c.settings.Interval(), MaxResponse: cluster.MaxResponse,
 		MayWrite: cluster.MayWrite, OnReplaced: cluster.OnReplaced, Budget: c.env.Budget,
+		// Only the command compresses its segments. A restore can bring back a manager of release 0.5, which would not see a
+		// resource's compressed segments, and would prune the snapshots that they need. No manager prunes the command's backups.
+		Compress: c.settings.Compresses() && c.settings.Writer != nil,
 	}
 	x := c.list(ctx, recorder.State{}, false)
 	if x == nil {

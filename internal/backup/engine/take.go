@@ -227,6 +227,9 @@ func (c *taker) takeSnapshot(ctx context.Context) (_ snapshot.Meta, err error) {
 	a := backup.Addition{Meta: snapshot.Meta{Quorate: c.env.Version}, Inspector: c.env.Inspector, Now: c.env.Clock.Now}
 	c.due.describe(&a.Meta)
 	a.Meta.Writer = c.settings.Writer
+	// The restore of a control plane can bring back an older manager, which must be able to undo it.
+	undoesTalosRestore := c.env.Pool == snapshot.Talos && c.due.kind == snapshot.KindSafety
+	a.Meta.Compressed = c.settings.Compresses() && !undoesTalosRestore
 	a.Meta.WhileContinuous = c.due.kind == snapshot.KindFirstPart && c.settings.Continuous != nil
 	if c.due.isVersion {
 		a.Members, err = c.operator.VersionMembers(ctx, c.operator.UnsavedVersion(c.contents.catalog), &a.Meta)
@@ -238,7 +241,7 @@ func (c *taker) takeSnapshot(ctx context.Context) (_ snapshot.Meta, err error) {
 	}
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	if c.env.Pool != snapshot.Talos || c.due.kind != snapshot.KindSafety { // The restore of a control plane waits for no backup.
+	if !undoesTalosRestore { // The restore of a control plane waits for no backup.
 		var done func()
 		ctx, done = snapshot.WithShare(ctx, c.env.Pool, c.settings.Namespace)
 		defer done()

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -202,7 +203,8 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 		return fmt.Errorf("download the snapshot: %w", err)
 	}
 	defer object.Close()
-	plain, err := snapshot.Keyring{Key: key}.Decrypt(object) // The checksum in the metadata covers the one in the snapshot.
+	// The download reads no more than the signed size, and the checksum in the metadata covers the one in the snapshot.
+	plain, _, err := snapshot.Keyring{Key: key}.Unpack(object, math.MaxInt64)
 	if err != nil {
 		return err
 	}

@@ -151,7 +151,7 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 			p.Alive.Members = append(p.Alive.Members, m.Name)
 		}
 	}
-	p.WriteStopSeconds = plan.TalosStop.Seconds(p.meta.Size)
+	p.WriteStopSeconds = plan.TalosStop.Seconds(max(p.meta.Size, p.meta.PlainSize))
 	verified := "snapshot " + p.meta.Name
 	if p.ResolvedTarget != nil {
 		verified = "the snapshot of " + p.ResolvedTarget.String()

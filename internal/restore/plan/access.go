@@ -103,8 +103,8 @@ func (a *secretAccess) Alarms(ctx context.Context) (alarms []string, _ error) {
 	return alarms, nil
 }
 
-func (a *secretAccess) Inspect(ctx context.Context, name string) (snapshot.Inspection, error) {
-	path, erase, err := stored.Plain(ctx, a.sources.Store, a.sources.Key, "", name)
+func (a *secretAccess) Inspect(ctx context.Context, name string, signedSize int64) (snapshot.Inspection, error) {
+	path, erase, err := stored.Plain(ctx, a.sources.Store, a.sources.Key, "", snapshot.Meta{Name: name, PlainSize: signedSize})
 	if err != nil {
 		return snapshot.Inspection{}, fmt.Errorf("snapshot %s: %w", name, err)
 	}

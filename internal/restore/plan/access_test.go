@@ -50,7 +50,7 @@ func TestAccessToTheSnapshot(t *testing.T) {
 	_, err = at.Put(t.Context(), newest, &sealed)
 	must(t, err)
 	a := &secretAccess{sources: preflight.Sources{Store: at, Key: key}}
-	if found, err := a.Inspect(t.Context(), newest); err != nil || found.Keys != 3 || found.Revision != 4 {
+	if found, err := a.Inspect(t.Context(), newest, 0); err != nil || found.Keys != 3 || found.Revision != 4 {
 		t.Fatalf("%v, %+v", err, found)
 	}
 	must(t, at.Delete(t.Context(), newest))

@@ -41,7 +41,7 @@ func (f *facts) plan() *Plan {
 		Namespace: f.cluster.Namespace, Cluster: f.cluster.Name, Backup: f.backup.Name, Snapshot: f.snapshot.Name,
 		SnapshotTime: f.snapshot.Time.UTC(), SnapshotRevision: f.snapshot.Revision, Signed: f.Meta.Signature != "",
 		RequestedTarget: f.request.Target, ResolvedTarget: f.Resolved(),
-		Steps: f.steps(), Lost: f.lost(), WriteStopSeconds: TalosStop.Seconds(f.snapshot.Size),
+		Steps: f.steps(), Lost: f.lost(), WriteStopSeconds: TalosStop.Seconds(f.snapshot.RestoredSize()),
 		ControlPlanes: f.controlPlanes(), Target: f.target(), ControllerOn: prospect.Own, Nodes: f.nodes(),
 		Objects: f.differences, Alarms: f.alarms, Unknown: f.unknown, Blocked: restoring.Blocked(prospect),
 		ConfirmName: f.cluster.Name, OverrideRequired: true, RecoverCommand: prospect.Recovery.Command(),

@@ -45,8 +45,8 @@ type Access interface {
 	Sources() preflight.Sources
 	// Alarms returns etcd's alarms, each with the name of its member.
 	Alarms(ctx context.Context) ([]string, error)
-	// Inspect downloads and inspects a snapshot.
-	Inspect(ctx context.Context, snapshot string) (snapshot.Inspection, error)
+	// Inspect downloads and inspects a snapshot. signedSize is 0 if its metadata is not trusted.
+	Inspect(ctx context.Context, snapshot string, signedSize int64) (snapshot.Inspection, error)
 	// Build makes the snapshot of a target instead, and inspects it.
 	Build(ctx context.Context, archive changes.Archive, point changes.Point) (snapshot.Inspection, error)
 	// KeysThen lists the keys with a prefix in the inspected snapshot, and KeysNow those in etcd. The lists are sorted,
@@ -185,7 +185,7 @@ func (f *facts) readSnapshot(ctx context.Context, access Access) {
 	if f.Point != nil {
 		found, err = access.Build(inspecting, f.Archive, *f.Point)
 	} else {
-		found, err = access.Inspect(inspecting, f.snapshot.Name)
+		found, err = access.Inspect(inspecting, f.snapshot.Name, f.Meta.PlainSize)
 	}
 	reported := len(f.Incomplete)
 	f.AddInspection(found, progress.Explain(inspecting, err))

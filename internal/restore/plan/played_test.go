@@ -99,7 +99,7 @@ func (node) Volumes(context.Context) ([]string, error)  { return nil, nil }
 func (b *beyond) Alarms(ctx context.Context) ([]string, error) {
 	return []string{"NOSPACE on cp-a"}, b.asked(ctx, "bundle")
 }
-func (b *beyond) Inspect(ctx context.Context, _ string) (snapshot.Inspection, error) {
+func (b *beyond) Inspect(ctx context.Context, _ string, _ int64) (snapshot.Inspection, error) {
 	return b.found, b.asked(ctx, "found")
 }
 func (b *beyond) Build(ctx context.Context, _ changes.Archive, _ changes.Point) (snapshot.Inspection, error) {

@@ -95,7 +95,7 @@ func (f *Facts) Size() int64 {
 	size := f.Meta.PlainSize
 	if f.Point != nil {
 		for _, s := range f.Point.Segments {
-			size += snapshot.ReplayGrowth * s.Size
+			size += snapshot.ReplayGrowth * s.PlainSize()
 		}
 	}
 	return size

@@ -125,8 +125,7 @@ func (p *Preparation) downloadPath() string {
 
 // download decrypts the snapshot. It fails unless the checksum is right, so nothing opens a damaged file.
 func (p *Preparation) download(ctx context.Context) (err error) {
-	const step = "downloading and verifying the snapshot"
-	if err := p.Announce(ctx, step); err != nil {
+	if err := p.Announce(ctx, "downloading and verifying the snapshot"); err != nil {
 		return err
 	}
 	p.usesFolder = true
@@ -136,20 +135,15 @@ func (p *Preparation) download(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	name := p.Facts.Snapshot
-	sealed, info, err := p.Store.Get(ctx, name)
+	err = stored.Download(ctx, p.Store, p.Key, name, p.Facts.Meta.PlainSize, func(plain io.Reader, size int64) error {
+		to, err := disk.Sparing(file, size, size)
+		if err != nil {
+			return fmt.Errorf("store it in the restore directory: %w", err)
+		}
+		_, _, err = snapshot.Check(io.TeeReader(plain, to))
+		return err
+	})
 	if err != nil {
-		return fmt.Errorf("read %s: %w", name, err)
-	}
-	defer sealed.Close()
-	plain, err := snapshot.Open(progress.Reader(ctx, step, info.Size, sealed), p.Key)
-	if err != nil {
-		return fmt.Errorf("decrypt %s: %w", name, err)
-	}
-	to, err := disk.Sparing(file, info.Size, info.Size) // Encryption only adds to a snapshot.
-	if err != nil {
-		return fmt.Errorf("store %s in the restore directory: %w", name, err)
-	}
-	if _, err := io.Copy(to, plain); err != nil {
 		return fmt.Errorf("read and verify %s: %w", name, err)
 	}
 	return nil
@@ -195,7 +189,8 @@ func (OtherRestoreError) Error() string { return restore.ErrOther.Error() }
 
 func (p *Preparation) markers() restore.Markers { return restore.Markers{Store: p.Store, Key: p.Key} }
 
-// storeCopy encrypts and stores the snapshot that the job will upload to the node.
+// storeCopy encrypts and stores the snapshot that the job will upload to the node. The copy is not compressed, because
+// an older version may have to finish the restore.
 func (p *Preparation) storeCopy(ctx context.Context, size int64) (restore.Pinned, error) {
 	if err := p.Announce(ctx, "storing a copy of the snapshot in the object store"); err != nil {
 		return restore.Pinned{}, err

@@ -169,7 +169,7 @@ func (a Archive) resolveTime(ctx context.Context, f search, t time.Time) (Point,
 // arrivals passes on when each revision of a segment arrived.
 func (a Archive) arrivals(ctx context.Context, s Segment, use func(revision int64, at time.Time)) error {
 	revision := s.After
-	return a.read(ctx, s, progress.Start(ctx, downloading, s.Size), func(e snapshot.Entry) error {
+	return a.read(ctx, s, progress.Start(ctx, downloading, s.PlainSize()), func(e snapshot.Entry) error {
 		if e.Kind == entryArrival {
 			revision++
 			use(revision, time.Unix(0, e.Number).UTC())

@@ -238,7 +238,7 @@ func (s *historySearch) readSegment(ctx context.Context, segment Segment) (found
 	ctx, cancel := progress.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	arrived := 0
-	err := s.archive.read(ctx, segment, progress.Start(ctx, downloading, segment.Size), func(e snapshot.Entry) error {
+	err := s.archive.read(ctx, segment, progress.Start(ctx, downloading, segment.PlainSize()), func(e snapshot.Entry) error {
 		switch {
 		case e.Kind == entryArrival:
 			// A change from a catch-up has happened at some time before its arrival. While the clock repeats a

@@ -380,7 +380,7 @@ func (n *node) newestBase(revision int64, accept func(*candidate) bool) *candida
 func (n *node) measureFrom(base *candidate, revision int64) (segments int, bytes int64) {
 	for ; n != nil && n.Last > base.revision && revision > base.revision; n = n.parent {
 		segments++
-		bytes += n.Size
+		bytes += n.PlainSize()
 	}
 	return segments, bytes
 }

@@ -150,7 +150,7 @@ func nearest(nodes []*node) (first []Segment) {
 			break
 		}
 		first = append(first, *n.Segment)
-		size += n.Size
+		size += n.PlainSize()
 	}
 	return first
 }

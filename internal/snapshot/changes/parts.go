@@ -108,7 +108,7 @@ func Chain(base snapshot.Meta, revision int64, all []Segment) ([]Segment, error)
 
 // VerifySegment downloads a segment and checks it. It fails with ErrBroken, and the store's errors.
 func (a Archive) VerifySegment(ctx context.Context, s Segment) error {
-	return a.read(ctx, s, progress.Start(ctx, downloading, s.Size), func(snapshot.Entry) error { return nil })
+	return a.read(ctx, s, progress.Start(ctx, downloading, s.PlainSize()), func(snapshot.Entry) error { return nil })
 }
 
 // point returns the state that a record describes.

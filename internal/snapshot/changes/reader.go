@@ -36,12 +36,13 @@ func (a Archive) readObject(ctx context.Context, s Segment, meter *progress.Mete
 	}
 	defer func() { _ = object.Close() }() // It is only read.
 	seen := &counted{Hash: sha256.New()}
-	plain, err := snapshot.Keyring{Key: a.Key}.Decrypt(io.TeeReader(io.LimitReader(object, s.Size+1), io.MultiWriter(seen, meter)))
+	encrypted := io.TeeReader(io.LimitReader(object, s.Size+1), seen)
+	plain, _, err := snapshot.Keyring{Key: a.Key}.Unpack(encrypted, s.uncompressed)
 	if err != nil {
 		return err
 	}
 	revision, first := s.After, true
-	for e, err := range snapshot.Entries(plain, s.Size) {
+	for e, err := range snapshot.Entries(io.TeeReader(plain, meter), s.PlainSize()) {
 		if err != nil {
 			return err
 		}
@@ -78,7 +79,7 @@ func (a Archive) Resume(ctx context.Context, s Segment) (Position, error) {
 func (a Archive) readEnd(ctx context.Context, s Segment) (Source, Position, error) {
 	var h header
 	var last Sum
-	err := a.read(ctx, s, progress.Start(ctx, downloading, s.Size), func(e snapshot.Entry) error {
+	err := a.read(ctx, s, progress.Start(ctx, downloading, s.PlainSize()), func(e snapshot.Entry) error {
 		switch e.Kind {
 		case entryHeader:
 			return json.Unmarshal(e.Data, &h)
@@ -182,7 +183,7 @@ func (t *tallier) add(e snapshot.Entry) {
 
 func sizeOf(segments []Segment) (size int64) {
 	for _, s := range segments {
-		size += s.Size
+		size += s.PlainSize()
 	}
 	return size
 }

@@ -202,7 +202,7 @@ func keepLaterBases(chain []*node, kept *candidate, needed map[string]bool) {
 		var bytes, segments int64
 		for _, n := range chain {
 			if n.Last > kept.revision && (i == len(later)-1 || n.After < later[i+1].revision) {
-				bytes += n.Size
+				bytes += n.PlainSize()
 				segments++
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -69,6 +70,8 @@ type Segment struct {
 	Name string
 	// Size is that of the object, in bytes.
 	Size int64
+	// uncompressed is the size of a compressed segment's entries, and 0 for any other segment.
+	uncompressed int64
 	// The segment has the revisions after After, up to Last. They are equal in an empty segment.
 	After, Last int64
 	// The segment has what arrived after From, up to Until. Nothing changed between its predecessor's Until and From.
@@ -85,6 +88,9 @@ type Segment struct {
 // IsOf reports whether the segment was recorded from a source.
 func (s Segment) IsOf(source Source) bool { return s.source == source.id() }
 
+// PlainSize returns how many bytes the segment's entries take at most.
+func (s Segment) PlainSize() int64 { return cmp.Or(s.uncompressed, s.Size) }
+
 func (s Segment) isBehind() bool { return s.Exact.After(s.Until) }
 
 const (
@@ -97,6 +103,9 @@ const (
 	linkLength = 12
 	// noPrevious is in the name of the first segment of a chain.
 	noPrevious = "0"
+	// compressedMark begins the field that only a compressed segment's name has. Older versions take that name for an
+	// unknown format. Another formatVersion would do so too, but the names would no longer sort by time.
+	compressedMark = "z"
 )
 
 var nameEncoding = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
@@ -113,6 +122,9 @@ func (s *Segment) sign(o Owner, key *snapshot.Key) {
 		formatVersion, stamp(s.Until), s.source.uid, s.source.cluster, strconv.FormatInt(s.After, 10), strconv.FormatInt(s.Last, 10),
 		stamp(s.From), stamp(s.Exact), s.previous, s.sum,
 	}, "-")
+	if s.uncompressed > 0 {
+		body += "-" + compressedMark + strconv.FormatInt(s.uncompressed, 36)
+	}
 	s.Name = body + "-" + nameEncoding.EncodeToString(key.Tag(tagKind, body, strconv.FormatInt(s.Size, 10))) + nameSuffix
 }
 
@@ -123,6 +135,11 @@ func parseSegment(object store.Info, prefix string, key *snapshot.Key) (Segment,
 	rest, prefixed := strings.CutPrefix(object.Name, prefix)
 	rest, suffixed := strings.CutSuffix(rest, nameSuffix)
 	f := strings.Split(rest, "-")
+	uncompressed := "0"
+	if len(f) == 12 && strings.HasPrefix(f[10], compressedMark) {
+		uncompressed = strings.TrimPrefix(f[10], compressedMark)
+		f = slices.Delete(f, 10, 11)
+	}
 	if !prefixed || !suffixed || len(f) != 11 || f[0] != formatVersion || len(f[9]) != sumLength {
 		return Segment{}, errFormat
 	}
@@ -135,7 +152,7 @@ func parseSegment(object store.Info, prefix string, key *snapshot.Key) (Segment,
 	stamp := func(text string) time.Time { return time.Unix(0, number(text, 36)).UTC() }
 	s := Segment{
 		Name: object.Name, Size: object.Size, Until: stamp(f[1]), source: sourceID{f[2], f[3]}, After: number(f[4], 10), Last: number(f[5], 10),
-		From: stamp(f[6]), Exact: stamp(f[7]), previous: f[8], sum: f[9],
+		From: stamp(f[6]), Exact: stamp(f[7]), previous: f[8], sum: f[9], uncompressed: number(uncompressed, 36),
 	}
 	tag, err := nameEncoding.DecodeString(f[10])
 	if invalid != nil || err != nil || nameEncoding.EncodeToString(tag) != f[10] {

@@ -22,7 +22,7 @@ const (
 func roundLength(segments []Segment, fileSize, target int64) int {
 	var size int64
 	for i, s := range segments {
-		size += s.Size
+		size += s.PlainSize()
 		if size >= max(minRound, fileSize) && s.Last < target {
 			return i + 1
 		}

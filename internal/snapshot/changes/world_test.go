@@ -65,6 +65,8 @@ type world struct {
 	dir      string
 	source   Source
 	position Position
+	// compresses applies to new snapshots and segments.
+	compresses bool
 }
 
 func newWorld(t *testing.T) *world {
@@ -83,7 +85,7 @@ func (w *world) begin(revision int64) { w.position = Position{Revision: revision
 func (w *world) write(current time.Time, fill func(*Writer)) Segment {
 	w.t.Helper()
 	var object bytes.Buffer
-	writer, err := NewWriter(&object, w.Key, w.Owner, w.source, w.position)
+	writer, err := newWriter(&object, w.Key, w.Owner, w.source, w.position, w.compresses)
 	must(w.t, err)
 	fill(writer)
 	s, next, err := writer.Close(current)
@@ -118,7 +120,7 @@ func (w *world) catchUp(last, minute int64, current time.Time) {
 func (w *world) meta(minute int64) snapshot.Meta {
 	return snapshot.Meta{
 		Name: snapshot.SnapshotName(at(minute)), Time: at(minute), Namespace: w.Owner.Namespace, Cluster: w.Owner.Cluster,
-		EtcdUID: w.source.EtcdUID, EtcdClusterID: w.source.EtcdClusterID, Quorum: &snapshot.Quorum{Answered: true},
+		EtcdUID: w.source.EtcdUID, EtcdClusterID: w.source.EtcdClusterID, Quorum: &snapshot.Quorum{Answered: true}, Compressed: w.compresses,
 	}
 }
 

@@ -115,6 +115,26 @@ func (c *counted) sum() string { return nameEncoding.EncodeToString(c.Sum(nil))[
 
 // NewWriter begins the segment that follows a position. Only ciphertext is written to w.
 func NewWriter(w io.Writer, key *snapshot.Key, owner Owner, source Source, at Position) (*Writer, error) {
+	return newWriter(w, key, owner, source, at, false)
+}
+
+// NewCompressingWriter is like NewWriter, but compresses the segment, which takes about 3 MiB more memory.
+func NewCompressingWriter(w io.Writer, key *snapshot.Key, owner Owner, source Source, at Position) (*Writer, error) {
+	return newWriter(w, key, owner, source, at, true)
+}
+
+// measured adds what is written through it to size.
+type measured struct {
+	io.WriteCloser
+	size *int64
+}
+
+func (m measured) Write(p []byte) (int, error) {
+	*m.size += int64(len(p))
+	return m.WriteCloser.Write(p)
+}
+
+func newWriter(w io.Writer, key *snapshot.Key, owner Owner, source Source, at Position, compress bool) (*Writer, error) {
 	if source.EtcdClusterID == "" || at.Revision < 1 || at.Time.Unix() <= 0 {
 		return nil, errors.New("begin a segment: the cluster ID, the revision and the time are required")
 	}
@@ -125,6 +145,10 @@ func NewWriter(w io.Writer, key *snapshot.Key, owner Owner, source Source, at Po
 	data, err := json.Marshal(header{owner.id(), source, at.Revision})
 	if err == nil {
 		s.cipher, err = key.Encrypt(io.MultiWriter(w, s.object))
+	}
+	if err == nil && compress {
+		s.cipher, err = snapshot.Compress(s.cipher, 0)
+		s.cipher = measured{s.cipher, &s.segment.uncompressed}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("begin a segment: %w", err)

@@ -78,6 +78,8 @@ type Config struct {
 	Budget     *Budget
 	// NotBefore is the latest time in the store's segments. A new chain sorts after them even if the clock was set back.
 	NotBefore time.Time
+	// Compress makes the segments compressed.
+	Compress bool
 
 	// isShared is set if the recording belongs to Budget.Shared.
 	isShared bool
@@ -95,7 +97,7 @@ type State struct {
 	// Breaks rises with each uploaded segment that does not simply extend the newest range: the first one,
 	// the first after a gap, and one that has a catch-up.
 	Breaks int
-	// Bytes is the size of all uploaded segments.
+	// Bytes is the size of all uploaded segments, before any compression.
 	Bytes int64
 	// Access is the cluster's, as it was last read. A base with an earlier one is outdated.
 	Access snapshot.Access

@@ -100,7 +100,11 @@ func (r *Recorder) reserve(bytes int) error {
 		if len(r.queue) < 2 {
 			f.used = -unreserved
 		}
-		if f.writer, err = changes.NewWriter(temp, a.Key, a.Owner, r.source, r.end); err != nil {
+		newWriter := changes.NewWriter
+		if r.config.Compress {
+			newWriter = changes.NewCompressingWriter
+		}
+		if f.writer, err = newWriter(temp, a.Key, a.Owner, r.source, r.end); err != nil {
 			r.erase(f)
 			return fmt.Errorf("%w: %w", ErrNoScratch, err)
 		}

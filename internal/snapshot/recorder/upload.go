@@ -71,7 +71,7 @@ func (r *Recorder) uploadQueue(ctx context.Context) error {
 			r.erase(f)
 			r.recent = append(r.recent[max(0, len(r.recent)+1-maxRecent):], f.segment)
 			s := &r.state
-			s.Source, s.Stored, s.Bytes = f.source, changes.Recorded{Revision: f.segment.Last, Until: f.segment.Until}, s.Bytes+f.segment.Size
+			s.Source, s.Stored, s.Bytes = f.source, changes.Recorded{Revision: f.segment.Last, Until: f.segment.Until}, s.Bytes+f.segment.PlainSize()
 			if s.SegmentEnd = f.segment.Until; !f.extends {
 				s.Breaks++
 			}

@@ -17,6 +17,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/progress"
@@ -59,7 +61,8 @@ func (f *File) Close() error {
 }
 
 const (
-	defaultMaxSize = 64 << 30
+	// maxFileWindow is the memory that a zstd file may need. The zstd program has the same limit.
+	maxFileWindow = 128 << 20
 	// sector divides the size of every database.
 	sector = 512
 	// headSize covers both meta pages of a database with the largest pages, which have 64 KiB.
@@ -69,9 +72,11 @@ const (
 
 	gzipMagic = "\x1f\x8b"
 	zipMagic  = "PK\x03\x04"
+	// pzstdMagic is that of the skippable frame with which pzstd begins.
+	pzstdMagic = "\x50\x2a\x4d\x18"
 )
 
-// OpenFile turns a user's file into a plain snapshot, or says what the file is instead. It unpacks gzip and
+// OpenFile turns a user's file into a plain snapshot, or says what the file is instead. It unpacks gzip, zstd and
 // ZIP, and adds the checksum to a member's database. Both need a copy, in a private directory, and so does SkipHashCheck.
 func OpenFile(ctx context.Context, path string, o FileOptions) (_ *File, err error) {
 	before, err := os.Stat(path)
@@ -144,6 +149,10 @@ func contentOf(file *os.File, size int64) (*content, error) {
 	case bytes.HasPrefix(magic, []byte(gzipMagic)):
 		c.packed, c.size = true, 0
 		c.Reader, err = gzip.NewReader(file)
+	case string(magic) == snapshot.ZstdMagic, string(magic) == pzstdMagic:
+		c.packed, c.size = true, 0
+		// Without concurrency, the decoder starts no goroutine, and need not be closed.
+		c.Reader, err = zstd.NewReader(file, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxFileWindow))
 	case string(magic) == zipMagic:
 		c.packed = true
 		c.Reader, c.size, err = onlyEntry(file, size)
@@ -187,18 +196,24 @@ func onlyEntry(file io.ReaderAt, size int64) (io.Reader, int64, error) {
 
 // explainUnpacking names the likely cause of a decompressor's error.
 func explainUnpacking(err error) error {
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, zip.ErrFormat) {
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, zip.ErrFormat) || errors.Is(err, zstd.ErrMagicMismatch) {
 		return fmt.Errorf("the file is truncated, or was changed in transfer: %w", err)
 	}
 	if errors.Is(err, gzip.ErrChecksum) || errors.Is(err, zip.ErrChecksum) {
 		return fmt.Errorf("%w; copy the file again, or if no intact copy exists, unpack it with gunzip -c or unzip -p, and use the output", err)
+	}
+	if errors.Is(err, zstd.ErrCRCMismatch) {
+		return fmt.Errorf("%w; copy the file again, or if no intact copy exists, unpack it with unzstd --no-check", err)
+	}
+	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+		return fmt.Errorf("decompressing needs more than %s of memory; unpack the file with unzstd --long=31", format.Bytes(maxFileWindow))
 	}
 	return err
 }
 
 // copyTo writes the content as a snapshot, and reports whether it had to add the checksum.
 func (c *content) copyTo(ctx context.Context, w io.Writer, o FileOptions) (isDatabase bool, _ error) {
-	limit := cmp.Or(o.MaxSize, defaultMaxSize)
+	limit := cmp.Or(o.MaxSize, snapshot.MaxUnpacked)
 	sum, meter := sha256.New(), progress.Start(ctx, "unpacking the file", c.size)
 	var size int64
 	var piece bytes.Buffer
@@ -258,7 +273,7 @@ var wrappers = []struct {
 	magic, cause string
 }{
 	{0, gzipMagic, "is compressed; unpack it with gunzip"},
-	{0, "\x28\xb5\x2f\xfd", "is compressed; unpack it with unzstd"},
+	{0, snapshot.ZstdMagic, "is compressed; unpack it with unzstd"},
 	{0, "\xfd7zXZ", "is compressed; unpack it with unxz"},
 	{0, "BZh", "is compressed; unpack it with bunzip2"},
 	{0, zipMagic, "is a ZIP archive; unpack it with unzip"},
@@ -273,13 +288,13 @@ func whatInstead(head []byte) string {
 	has := func(offset int, magic string) bool {
 		return bytes.HasPrefix(head[min(offset, len(head)):], []byte(magic))
 	}
-	if has(metaOffset, boltMagic) {
-		return ""
-	}
 	for _, w := range wrappers {
 		if has(w.offset, w.magic) {
 			return w.cause
 		}
+	}
+	if has(metaOffset, boltMagic) { // A zstd frame can have these bytes at the same offset.
+		return ""
 	}
 	if len(head) == 0 {
 		return "is empty"

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/quorate/quorate/internal/snapshot/sample"
 )
 
@@ -20,6 +22,11 @@ func gzipped(content string) string {
 	_, _ = w.Write([]byte(content)) // A buffer takes everything.
 	_ = w.Close()
 	return out.String()
+}
+
+func zstdCompressed(content string) string {
+	encoder, _ := zstd.NewWriter(nil) // Only an option can be wrong.
+	return string(encoder.EncodeAll([]byte(content), nil))
 }
 
 func zipped(content string, names ...string) string {
@@ -65,6 +72,8 @@ func TestOpenFileGivesAPlainSnapshot(t *testing.T) {
 	}{
 		"plain":               {plain, false},
 		"gzip":                {gzipped(plain), false},
+		"zstd":                {zstdCompressed(plain), false},
+		"pzstd":               {pzstdMagic + "\x00\x00\x00\x00" + zstdCompressed(plain[:999]) + zstdCompressed(plain[999:]), false},
 		"ZIP":                 {zipped(plain, "etcd-snapshot-server-1-1893596645"), false},
 		"ZIP from macOS":      {zipped(plain, "dir/", "dir/db", "__MACOSX/dir/._db"), false},
 		"ZIP with a far path": {zipped(plain, "../../db"), false},
@@ -89,6 +98,7 @@ func TestOpenFileNamesWhatAFileIsInstead(t *testing.T) {
 	database, tar := plain[:len(plain)-32], strings.Repeat("\x00", 257)+"ustar"
 	page := os.Getpagesize()
 	packed, archive := gzipped(plain), zipped(plain, "db")
+	frame := zstdCompressed(plain)
 	member := FileOptions{MemberDatabase: true}
 	for _, c := range []struct {
 		content string
@@ -96,7 +106,13 @@ func TestOpenFileNamesWhatAFileIsInstead(t *testing.T) {
 		want    string
 	}{
 		{content: "", want: "is empty"},
-		{content: "\x28\xb5\x2f\xfd", want: "unzstd"},
+		{content: gzipped(frame), want: "unzstd"},
+		{content: frame[:4], want: "is truncated"},
+		{content: frame[:len(frame)-4], want: "is truncated"},
+		{content: frame + "\n", want: "changed in transfer"},
+		{content: withFlippedBit(frame, len(frame)-1), want: "unzstd --no-check"},
+		{content: frame[:4] + "\x00\xa0" + frame[6:], want: "unzstd --long=31"}, // a window of 1 GiB
+		{content: frame, options: FileOptions{MaxSize: 4096}, want: "has more than"},
 		{content: tar, want: "tar archive"},
 		{content: gzipped(tar), want: "tar archive"},
 		{content: gzipped(packed), want: "gunzip"},

@@ -16,6 +16,9 @@ func Listed(m snapshot.Meta) v1alpha1.Snapshot {
 		Additional: kind == snapshot.KindRecordingBase, Imported: kind == snapshot.KindImported, FirstPart: kind == snapshot.KindFirstPart,
 		Origin: OriginOf(m),
 	}
+	if m.Compressed {
+		s.UncompressedSize = m.PlainSize
+	}
 	if m.Derived != nil {
 		s.DerivedFrom = m.Derived.From
 	}

@@ -32,7 +32,7 @@ func FreeSecond(ctx context.Context, s store.Store, at time.Time, step time.Dura
 }
 
 // storeUnderFreeName may change the snapshot's name, but not its time, which says how current the data is.
-func (t Taking) storeUnderFreeName(ctx context.Context, meta snapshot.Meta, path string, accept acceptFunc) (snapshot.Meta, error) {
+func (t Taking) storeUnderFreeName(ctx context.Context, meta snapshot.Meta, file *localFile, accept acceptFunc) (snapshot.Meta, error) {
 	at, ok := snapshot.ParseName(meta.Name)
 	if !ok {
 		return meta, fmt.Errorf("%w: %q is not a valid snapshot name", snapshot.ErrMeta, meta.Name)
@@ -43,7 +43,7 @@ func (t Taking) storeUnderFreeName(ctx context.Context, meta snapshot.Meta, path
 			return meta, err
 		}
 		meta.Name = snapshot.SnapshotName(free)
-		if stored, err := t.storeNew(ctx, meta, path, accept); !errors.Is(err, store.ErrExists) {
+		if stored, err := t.storeNew(ctx, meta, file, accept); !errors.Is(err, store.ErrExists) {
 			return stored, err
 		}
 		at = free.Add(time.Second)
@@ -53,7 +53,7 @@ func (t Taking) storeUnderFreeName(ctx context.Context, meta snapshot.Meta, path
 }
 
 // storeNew fails with store.ErrExists if another writer takes the name.
-func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, path string, accept acceptFunc) (snapshot.Meta, error) {
+func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, file *localFile, accept acceptFunc) (snapshot.Meta, error) {
 	var uploaded store.Info
 	put := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
 		checkUndescribed := func() error {
@@ -65,7 +65,7 @@ func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, path string, a
 		}
 		return info, err
 	}
-	meta, err := t.transferFile(ctx, put, meta, path, accept)
+	meta, err := t.transferFile(ctx, put, meta, file, accept)
 	if errors.Is(err, snapshot.ErrKey) || errors.Is(err, store.ErrChanged) {
 		return meta, store.ErrExists // The verification has found another writer's object.
 	}

@@ -49,8 +49,8 @@ func (s *Source) before(ctx context.Context) (Quorum, error) {
 	return quorum, nil
 }
 
-// copyTo writes the member's snapshot to w, and fails if its checksum is wrong.
-func (s *Source) copyTo(ctx context.Context, w io.Writer) error {
+// read passes the member's snapshot to use.
+func (s *Source) read(ctx context.Context, use func(io.Reader) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	plain, err := s.Open(ctx)
@@ -58,8 +58,7 @@ func (s *Source) copyTo(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	defer func() { _ = plain.Close() }() // It is only read.
-	_, _, err = snapshot.Check(io.TeeReader(progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, plain), w))
-	return err
+	return use(progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, plain))
 }
 
 // responding asks all members at once, and leaves out those that are down: each would cost several timeouts.

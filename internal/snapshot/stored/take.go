@@ -9,8 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
-	"os"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -53,7 +51,8 @@ type Taking struct {
 
 // Take stores a snapshot of the first source whose snapshot is shown to be of now, reads it
 // back and opens it, and says so beside it last of all. meta is what is known before: its
-// name, its time, and whose it is. The result has a later name if another writer has taken that one.
+// name, its time, whose it is, and whether to compress it.
+// The result has a later name if another writer has taken that one.
 func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (snapshot.Meta, error) {
 	var standings map[string]Standing
 	if t.WithoutQuorum {
@@ -109,7 +108,11 @@ type acceptFunc func(snapshot.Meta) error
 // the local disk first, because etcd's database grows for as long as a snapshot is being read. The worker inspects
 // that file during the upload, so the download only has to show that the store returns the same bytes.
 func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source, accept acceptFunc) (_ snapshot.Meta, err error) {
-	path, erase, err := snapshot.Spill(ctx, t.Scratch, s.size, func(w io.Writer) error { return s.copyTo(ctx, w) })
+	file := &localFile{}
+	var erase func() error
+	file.path, erase, err = snapshot.Spill(ctx, t.Scratch, s.size, func(w io.Writer) error {
+		return s.read(ctx, func(plain io.Reader) error { return file.check(io.TeeReader(plain, w)) })
+	})
 	if err != nil {
 		return meta, err
 	}
@@ -120,18 +123,22 @@ func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source, acce
 			return meta, err
 		}
 	}
-	return t.storeUnderFreeName(ctx, meta, path, accept)
+	return t.storeUnderFreeName(ctx, meta, file, accept)
 }
 
 // StoreFile stores and verifies a snapshot that is in scratch space already, and then its metadata.
 func (t Taking) StoreFile(ctx context.Context, meta snapshot.Meta, path string) (snapshot.Meta, error) {
+	file := &localFile{path: path}
+	if err := file.read(ctx, "checking the snapshot", file.check); err != nil {
+		return meta, err
+	}
 	if t.MayReplace == nil {
-		return t.storeUnderFreeName(ctx, meta, path, nil)
+		return t.storeUnderFreeName(ctx, meta, file, nil)
 	}
 	replace := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
 		return t.Store.Put(ctx, name, store.CheckAtEnd(r, func() error { return t.MayReplace(ctx) }))
 	}
-	meta, err := t.transferFile(ctx, replace, meta, path, nil)
+	meta, err := t.transferFile(ctx, replace, meta, file, nil)
 	if err != nil {
 		return meta, err
 	}
@@ -147,12 +154,12 @@ func (t Taking) StoreFile(ctx context.Context, meta snapshot.Meta, path string) 
 
 // transferFile completes the upload only after the inspection and accept, which may be nil. A store that
 // deletes nothing would otherwise keep the rejected snapshot.
-func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Meta, path string, accept acceptFunc) (snapshot.Meta, error) {
+func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Meta, file *localFile, accept acceptFunc) (snapshot.Meta, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var found snapshot.Inspection
 	var inspection errgroup.Group
 	inspection.Go(func() (err error) {
-		if found, err = t.Inspector.Inspect(ctx, path); err != nil {
+		if found, err = file.inspect(ctx, t.Inspector); err != nil {
 			return fmt.Errorf("verify %s: %w", meta.Name, err)
 		}
 		if accept == nil {
@@ -169,7 +176,7 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 		if err := inspection.Wait(); err != nil {
 			return meta, err
 		}
-		key = key.Stamping(t.Origin, found.Sum)
+		key = key.Stamping(t.Origin, file.sum)
 	}
 	var rejected error
 	putInspected := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
@@ -178,7 +185,7 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 			return rejected
 		}))
 	}
-	sealed, err := upload(ctx, putFunc(putInspected), key, meta.Name, path)
+	sealed, err := file.upload(ctx, putFunc(putInspected), key, meta)
 	switch {
 	case t.Origin != "" && errors.Is(err, store.ErrImmutable):
 		var unusable error
@@ -188,7 +195,7 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 	case err != nil:
 		return meta, cmp.Or(rejected, err)
 	default:
-		if err := t.compare(ctx, meta.Name, found.Sum); err != nil {
+		if err := file.compare(ctx, t.Store, t.Key, meta.Name); err != nil {
 			return meta, fmt.Errorf("verify %s: %w", meta.Name, err)
 		}
 	}
@@ -223,127 +230,4 @@ type putFunc func(ctx context.Context, name string, r io.Reader) (store.Info, er
 
 func (put putFunc) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
 	return put(ctx, name, r)
-}
-
-func upload(ctx context.Context, to Putter, key *snapshot.Key, name, path string) (snapshot.Sealed, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return snapshot.Sealed{}, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
-	}
-	defer func() { _ = file.Close() }() // It is only read.
-	local, err := file.Stat()
-	if err != nil {
-		return snapshot.Sealed{}, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
-	}
-	plain := progress.Reader(ctx, "uploading the snapshot", local.Size(), file)
-	sealed, info, err := Put(ctx, to, name, io.NopCloser(plain), key)
-	if err == nil && info.Size != sealed.Size {
-		err = fmt.Errorf("%w: %d of %d bytes were stored", snapshot.ErrDamaged, info.Size, sealed.Size)
-	}
-	return sealed, err
-}
-
-// compare downloads and decrypts a snapshot, and fails unless it has this checksum.
-func (t Taking) compare(ctx context.Context, name, want string) error {
-	return download(ctx, t.Store, t.Key, name, func(plain io.Reader, _ int64) error {
-		_, sum, err := snapshot.Check(plain)
-		if err == nil && sum != want {
-			err = fmt.Errorf("%w: the content differs from the upload", snapshot.ErrDamaged)
-		}
-		return err
-	})
-}
-
-// Putter is what is needed of a store.
-type Putter interface {
-	Put(ctx context.Context, name string, r io.Reader) (store.Info, error)
-}
-
-// errFull ends the sealing when the store has given up.
-var errFull = errors.New("the object store stopped accepting data")
-
-// Put encrypts a snapshot in plain to a key and stores it. If either end fails, the other
-// one is let go, and nothing is stored. It closes plain, so that a stream from which
-// nothing comes is let go too.
-func Put(ctx context.Context, s Putter, name string, plain io.ReadCloser, k *snapshot.Key) (sealed snapshot.Sealed, info store.Info, err error) {
-	r, w := io.Pipe()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		var err error
-		sealed, err = snapshot.Seal(w, plain, k)
-		_ = w.CloseWithError(err) // never fails
-	}()
-	info, err = s.Put(ctx, name, r)
-	_ = r.CloseWithError(errors.Join(errFull, err))
-	_ = plain.Close() // it was read to its end, or given up
-	<-done
-	return sealed, info, err
-}
-
-// Prove reads a snapshot from the store, decrypts it into a file of a scratch folder,
-// which is the system's for temporary files if it is empty, and has another process open
-// it. The file is gone afterwards; see snapshot.Spill. It fails with what is wrong with the
-// snapshot, or with the store's errors.
-func Prove(ctx context.Context, s store.Store, key *snapshot.Key, in Inspector, scratch, name string) (found snapshot.Inspection, err error) {
-	path, erase, err := Plain(ctx, s, key, scratch, name)
-	if err != nil {
-		return found, err
-	}
-	defer func() { err = errors.Join(err, erase()) }()
-	return in.Inspect(ctx, path)
-}
-
-// Plain decrypts a snapshot of the store into a file, as snapshot.Spill has it. The file's checksum is
-// left to the worker, which checks it before it opens anything.
-func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name string) (path string, erase func() error, err error) {
-	err = download(ctx, s, key, name, func(plain io.Reader, size int64) (err error) {
-		path, erase, err = snapshot.Spill(ctx, scratch, size, func(w io.Writer) error {
-			_, err := io.Copy(w, plain)
-			return err
-		})
-		return err
-	})
-	return path, erase, err
-}
-
-// Described is like Plain, but fails unless the file is the one that its metadata describes. Only the
-// metadata is signed: whoever knows the public key can encrypt another snapshot.
-func Described(ctx context.Context, s store.Store, key *snapshot.Key, scratch string, meta snapshot.Meta) (path string, erase func() error, err error) {
-	err = download(ctx, s, key, meta.Name, func(plain io.Reader, size int64) (err error) {
-		path, erase, err = snapshot.Spill(ctx, scratch, size, func(w io.Writer) error { return copyDescribed(w, plain, meta) })
-		return err
-	})
-	return path, erase, err
-}
-
-// WriteDescribed is like Described, but writes the snapshot to w.
-func WriteDescribed(ctx context.Context, s store.Store, key *snapshot.Key, meta snapshot.Meta, w io.Writer) error {
-	return download(ctx, s, key, meta.Name, func(plain io.Reader, _ int64) error { return copyDescribed(w, plain, meta) })
-}
-
-func copyDescribed(w io.Writer, plain io.Reader, meta snapshot.Meta) error {
-	limited := &io.LimitedReader{R: plain, N: min(meta.PlainSize, math.MaxInt64-1) + 1}
-	switch _, sum, err := snapshot.Check(io.TeeReader(limited, w)); {
-	case limited.N == 0:
-		return fmt.Errorf("%w: it is larger than its metadata says", snapshot.ErrDamaged)
-	case err == nil && sum != meta.PlainSum:
-		return fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
-	default:
-		return err
-	}
-}
-
-// download passes a decrypted snapshot to use, with the size of its object, which is slightly larger.
-func download(ctx context.Context, s store.Store, key *snapshot.Key, name string, use func(plain io.Reader, size int64) error) error {
-	object, info, err := s.Get(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = object.Close() }() // it was read to its end, or given up
-	plain, err := snapshot.Keyring{Key: key}.Decrypt(progress.Reader(ctx, "downloading the snapshot", info.Size, object))
-	if err != nil {
-		return err
-	}
-	return use(plain, info.Size)
 }

@@ -12,6 +12,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -263,5 +264,23 @@ func TestWithoutAQuorumTheFurthestMemberIsAskedFirst(t *testing.T) {
 	_, err := Taking{Scratch: t.TempDir(), WithoutQuorum: true}.Take(t.Context(), snapshot.Meta{}, sources)
 	if want := []uint64{30, 20, 10}; !slices.Equal(asked, want) {
 		t.Errorf("asked the members with the applied indexes %v (%v), want %v", asked, err, want)
+	}
+}
+
+// Only the first pass checks SHA-256, so the comparison also has to notice a fault of the scratch disk.
+func TestFileThatChangesAfterItsCheckIsNotVerified(t *testing.T) {
+	database := make([]byte, 4096)
+	sum := sha256.Sum256(database)
+	content, file := append(database, sum[:]...), &localFile{path: filepath.Join(t.TempDir(), "snapshot")}
+	must(t, file.check(bytes.NewReader(content)))
+	content[100]++
+	must(t, os.WriteFile(file.path, content, 0o600))
+	for _, compressed := range []bool{false, true} {
+		s, key := newStore(t), newKey(t)
+		_, err := file.upload(t.Context(), s, key, snapshot.Meta{Name: "name", Compressed: compressed})
+		must(t, err)
+		if err := file.compare(t.Context(), s, key, "name"); !errors.Is(err, snapshot.ErrDamaged) {
+			t.Errorf("compressed: %t: got %v, want %v", compressed, err, snapshot.ErrDamaged)
+		}
 	}
 }

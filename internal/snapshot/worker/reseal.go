@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -29,23 +30,32 @@ func reseal(job snapshot.Job, progress io.Writer) (snapshot.Resealed, error) {
 	if err != nil {
 		return snapshot.Resealed{}, err
 	}
-	if err := roomFor(job.Path, job.Scratch, 0); err != nil {
-		return snapshot.Resealed{}, err
-	}
-	data, copied := filepath.Join(job.Scratch, "data"), filepath.Join(job.Scratch, "db")
-	if err := copyFile(job.Path, copied, progress); err != nil {
-		return snapshot.Resealed{}, fmt.Errorf("%w: copy the snapshot: %w", snapshot.ErrWorker, err)
+	data, database := filepath.Join(job.Scratch, "data"), job.Path
+	if job.Content == nil {
+		database = filepath.Join(job.Scratch, "db")
+		if err := roomFor(job.Path, job.Scratch, 0); err != nil {
+			return snapshot.Resealed{}, err
+		}
+		if err := copyFile(job.Path, database, progress); err != nil {
+			return snapshot.Resealed{}, fmt.Errorf("%w: copy the snapshot: %w", snapshot.ErrWorker, err)
+		}
 	}
 	member := Founder{Name: memberName, PeerURL: memberURL}
-	if _, err := member.Restore(copied, data, 0, job.Bump); err != nil {
+	if _, err := member.Restore(database, data, 0, job.Bump); err != nil {
 		return snapshot.Resealed{}, fmt.Errorf("%w: %w", blamed(err), err)
 	}
 	made := datadir.ToBackendFileName(data)
-	size, sum, err := seal(made)
-	if err != nil {
+	// The checksum goes behind the database's pages, so the inspection can read them meanwhile.
+	result := snapshot.Resealed{Revision: before.Revision + job.Bump, Before: before.Revision, Keys: before.Keys}
+	var sealing errgroup.Group
+	sealing.Go(func() (err error) {
+		result.Size, result.Sum, err = seal(made)
+		return err
+	})
+	after, err := inspect(made, 0, "", progress)
+	if err := sealing.Wait(); err != nil {
 		return snapshot.Resealed{}, fmt.Errorf("%w: write the checksum: %w", snapshot.ErrWorker, err)
 	}
-	after, err := inspect(made, size, sum, progress)
 	if err != nil {
 		return snapshot.Resealed{}, err
 	}
@@ -55,11 +65,15 @@ func reseal(job snapshot.Job, progress io.Writer) (snapshot.Resealed, error) {
 	if err := disk.Replace(made, job.Out); err != nil {
 		return snapshot.Resealed{}, fmt.Errorf("%w: move the result into place: %w", snapshot.ErrWorker, err)
 	}
-	return snapshot.Resealed{Revision: after.Revision, Before: before.Revision, Keys: after.Keys, Size: size, Sum: sum}, nil
+	return result, nil
 }
 
-func inspectToRestore(job snapshot.Job, progress io.Writer) (snapshot.Inspection, error) {
-	found, err := inspect(job.Path, 0, "", progress)
+func inspectToRestore(job snapshot.Job, progress io.Writer) (found snapshot.Inspection, err error) {
+	if job.Content != nil {
+		found = *job.Content
+	} else {
+		found, err = inspect(job.Path, 0, "", progress)
+	}
 	if err == nil && (job.Bump <= 0 || found.Revision > math.MaxInt64-job.Bump) {
 		err = fmt.Errorf("%w: revision %d cannot be raised by %d", snapshot.ErrWorker, found.Revision, job.Bump)
 	}
@@ -70,6 +84,9 @@ func checkRestored(before, after snapshot.Inspection, bump int64) error {
 	if want := before.Revision + bump; after.Revision != want || after.Keys != before.Keys || after.Compacted != want {
 		return fmt.Errorf("%w: the restored database has %d keys at revision %d, compacted at %d; expected %d keys at revision %d",
 			snapshot.ErrDamaged, after.Keys, after.Revision, after.Compacted, before.Keys, want)
+	}
+	if after.Digest != before.Digest {
+		return fmt.Errorf("%w: the restored database has other keys or values than the snapshot", snapshot.ErrDamaged)
 	}
 	return nil
 }

@@ -84,7 +84,12 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 	progress := &ticker{out: out}
 	var size int64
 	var sum string
-	verified := sync.OnceValue(func() (err error) { size, sum, err = checked(job.Path, progress); return err })
+	verified := sync.OnceValue(func() (err error) {
+		if !job.IsVerified {
+			size, sum, err = checked(job.Path, progress)
+		}
+		return err
+	})
 	if job.Do != snapshot.JobRecords {
 		if err := verified(); err != nil {
 			return nil, err
