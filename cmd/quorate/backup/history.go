@@ -50,7 +50,8 @@ A table has one row for a revision that changed more than ten keys, unless --exp
 		Example: `  quorate backup history hourly --prefix /orders/ --deleted -n shop
   quorate backup history --file snapshot.db /orders/17`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if args, h.query.Key = s.cutKey(args); h.query.Key != "" && h.query.Prefix != "" {
+			args, h.query.Key = s.cutKey(args)
+			if h.query.Key != "" && h.query.Prefix != "" {
 				return cli.UsageError(errors.New("a key cannot be combined with --prefix"))
 			}
 			if err := s.setArgs(args); err != nil {

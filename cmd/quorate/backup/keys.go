@@ -55,7 +55,8 @@ field keyBase64 or valueBase64. The exit code is 1 if KEY does not exist.
 			if cmd.Flags().Changed("prefix") {
 				return o.read(cmd, s, args, func(ctx context.Context, f *opened) error { return o.listRecords(ctx, cmd, f, q) })
 			}
-			if args, q.Key = s.cutKey(args); q.Key == "" {
+			args, q.Key = s.cutKey(args)
+			if q.Key == "" {
 				return cli.UsageError(errors.New("name a key, or select several with --prefix"))
 			}
 			return o.read(cmd, s, args, func(ctx context.Context, f *opened) error { return o.printValue(ctx, cmd.OutOrStdout(), f, q) })

@@ -68,7 +68,8 @@ func (t *table) add(cells ...any) error {
 	for i, c := range cells {
 		texts[i] = fmt.Sprint(c)
 	}
-	if t.rows++; t.rows == 1 {
+	t.rows++
+	if t.rows == 1 {
 		fmt.Fprintln(t.aligned, t.header)
 	}
 	// The last cell is not aligned, and may be a large value.
@@ -122,7 +123,8 @@ func (e *encoder) indent() string { return strings.Repeat("  ", min(e.members, 1
 
 // member begins a member of a document, whose value is the next object or list.
 func (e *encoder) member(name string) {
-	if e.members++; e.members == 1 {
+	e.members++
+	if e.members == 1 {
 		e.write("{", "")
 	} else {
 		e.write(",", "")
@@ -138,7 +140,8 @@ func (e *encoder) object(fields ...field) {
 }
 
 func (e *encoder) item(fields ...field) error {
-	switch e.items++; {
+	e.items++
+	switch {
 	case e.items > 1:
 		e.write(",", "")
 	case e.members > 0:

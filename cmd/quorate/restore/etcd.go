@@ -59,7 +59,8 @@ func newEtcdCommand(version string) *cobra.Command {
 		Example: etcdExample,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.etcd = args[0]; o.etcd == "" {
+			o.etcd = args[0]
+			if o.etcd == "" {
 				return cli.UsageError(errors.New("the name of the Etcd must not be empty"))
 			}
 			return runRestore(cmd, *o)

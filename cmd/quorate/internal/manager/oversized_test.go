@@ -21,7 +21,8 @@ type countedGets struct {
 }
 
 func (c countedGets) Get(_ context.Context, name client.ObjectKey, _ client.Object, _ ...client.GetOption) error {
-	if c.gets[name.Name]++; name.Name == "large" {
+	c.gets[name.Name]++
+	if name.Name == "large" {
 		return dial.ErrTooLong
 	}
 	return nil
