@@ -15,7 +15,7 @@ import (
 
 func TestHelpShowsConnectionFlagsApart(t *testing.T) {
 	for command, flag := range map[string]string{
-		"restore etcd": "--recover-quorum", "restore talos": "--cluster ", "backup list": "--all-namespaces", "operation watch": "--output",
+		"restore etcd": "--recover-quorum", "restore talos": "--backup ", "backup list": "--all-namespaces", "operation watch": "--output",
 		"why": "--filename", "doctor": "--output", "console": "--help", "manager": "--kubeconfig", "policy check": "--namespace",
 	} {
 		var help bytes.Buffer

@@ -122,6 +122,33 @@ status: {conditions: [{type: ScaleOperationInProgress, status: 'True', reason: S
 	}
 }
 
+func TestPolicyExplainRequester(t *testing.T) {
+	t.Chdir(t.TempDir())
+	check(t, os.WriteFile("etcd.yaml", []byte("metadata: {name: main, namespace: shop}\nspec: {replicas: 3}\n"), 0o600))
+	check(t, os.Mkdir("rules", 0o700))
+	check(t, os.WriteFile("rules/requester.yaml", []byte(`
+apiVersion: quorate.dev/v1alpha1
+kind: AdmissionRule
+metadata: {name: requester}
+spec:
+  resource: etcds
+  expression: request.userInfo.username + ' in ' + request.userInfo.groups.join('+') == 'nobody'
+  message: The requester is refused.
+`), 0o600))
+	for flags, want := range map[string]string{
+		"--as alice --as-group a --as-group b":             "alice in a+b",
+		"--as alice --as-group a,b":                        "alice in a,b",
+		"--user alice --group a,b":                         "alice in a+b",
+		"--as alice --group a,b --as-group b --as-group a": "alice in a+b",
+		"--group a --as-group b":                           "--as-group and --group differ",
+	} {
+		got := quorate(strings.Fields("policy explain requester --rules rules --new etcd.yaml " + flags)...)
+		if !strings.Contains(got.stdout+got.stderr, want) {
+			t.Errorf("%s: got %+v, want %q", flags, got, want)
+		}
+	}
+}
+
 func TestPolicyExplainUsage(t *testing.T) {
 	cases := widgets + "/no-shrink_test.yaml"
 	tests := map[string]struct {

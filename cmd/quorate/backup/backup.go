@@ -62,13 +62,17 @@ func newBackupCommandOf(o *options) *cobra.Command {
 		RunE:    cli.ShowHelp,
 	}
 	o.stderr = cmd.ErrOrStderr
-	cmd.AddCommand(newNowCommand(o), newImportCommand(o), newKeygenCommand())
+	cmd.AddCommand(newNowCommand(o), newImportCommand(o))
 	for _, newReader := range []func(*options) *cobra.Command{
 		newListCommand, newVerifyCommand, newKeysCommand, newGetCommand, newHistoryCommand, newDiffCommand, newExportCommand, newSaveCommand, newUsageCommand,
 	} {
 		cmd.AddCommand(o.offline.extend(newReader(o), "Permission to list and read is enough."))
 	}
 	cmd.AddCommand(o.offline.extend(newDeleteCommand(o), "They must allow deletions."))
+	for _, takesBackup := range cmd.Commands() {
+		o.addCompletion(takesBackup)
+	}
+	cmd.AddCommand(newKeygenCommand())
 	return cmd
 }
 

@@ -216,6 +216,15 @@ func TestBackupNow(t *testing.T) {
 	})
 }
 
+func TestVerifyPrintsTheLiveMembers(t *testing.T) {
+	w := newBackupWorld(t)
+	w.stores(twoOClock, 60, func(m *snapshot.Meta) { m.Members = []snapshot.Member{{Name: "cp-2"}, {Name: "cp-3"}} })
+	w.says(0, "verify hourly -n factory", " cp-2,cp-3 ")
+	w.stores(threeOClock, 70, func(*snapshot.Meta) {})
+	w.says(0, "verify hourly -n factory --snapshot "+twoOClock, " cp-2,cp-3 ")
+	w.says(0, "verify hourly -n factory --all", " cp-2,cp-3 ", " cp-1,cp-2 ")
+}
+
 func TestBackupVerify(t *testing.T) {
 	w := newBackupWorld(t)
 	w.gives(1, "", "the store has no complete snapshot of the cluster\n", "verify", "hourly")

@@ -27,7 +27,7 @@ func (w *workspace) choose(ctx context.Context, q backup.Request) (changes.Point
 
 func (w *workspace) explainRefusal(err error) error {
 	if e, is := errors.AsType[*changes.ConcurrentError](err); is {
-		return errors.New(e.Explain("--revision") + ". For verify and diff, pass the snapshot as an argument instead")
+		return errors.New(e.Explain() + ". For verify, leave out --revision")
 	}
 	if e, is := errors.AsType[*changes.SuccessorError](err); is {
 		if e.MayContinue {

@@ -17,7 +17,7 @@ import (
 )
 
 const deleteHelp = `Delete what the retention never prunes: an imported snapshot or, with --history, all snapshots
-and recorded changes of the earlier or concurrent history that SNAPSHOT belongs to.
+and recorded changes of the earlier or concurrent history that --snapshot belongs to.
 
 The command prints a plan, and asks for confirmation and for the name of the cluster. It refuses
 the current history, objects that the backup's key does not verify, and any deletion during a
@@ -35,16 +35,20 @@ type deleteOptions struct {
 func newDeleteCommand(o *options) *cobra.Command {
 	var d deleteOptions
 	cmd := &cobra.Command{
-		Use:     "delete BACKUP SNAPSHOT",
+		Use:     "delete BACKUP --snapshot SNAPSHOT",
 		Short:   "Delete an imported snapshot, or an earlier or concurrent history",
 		Long:    deleteHelp,
-		Example: `  quorate backup delete hourly etcd-20300102T150405Z.snapshot.age --history --plan -n shop`,
+		Example: `  quorate backup delete hourly --snapshot etcd-20300102T150405Z.snapshot.age --history --plan -n shop`,
 		Args:    cli.UsageArgs(cobra.MaximumNArgs(2)),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) < 2 {
-				return cli.UsageError(errors.New("name a backup or pass --store, and name the snapshot to delete"))
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) == 2 {
+				if d.snapshot, err = cli.FlagOrArgument("--snapshot", d.snapshot, args[1]); err != nil {
+					return err
+				}
 			}
-			d.snapshot = args[1]
+			if len(args) == 0 || d.snapshot == "" {
+				return cli.UsageError(errors.New("name a backup or pass --store, and name the snapshot to delete with --snapshot"))
+			}
 			w := &workspace{options: o, stderr: cmd.ErrOrStderr()}
 			if err := w.connectTo(cmd.Context(), args[0]); err != nil {
 				return err
@@ -53,10 +57,11 @@ func newDeleteCommand(o *options) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
+	flags.StringVar(&d.snapshot, "snapshot", "", "Name of the snapshot to delete. Required.")
 	flags.BoolVar(&d.history, "history", false, "Delete all snapshots and recorded changes of the snapshot's history.")
 	flags.BoolVar(&d.force, "force", false, "Delete a history although the plan warns that it may still be needed.")
 	flags.BoolVar(&d.planOnly, "plan", false, "Print the plan and exit without changing anything.")
-	flags.BoolVar(&d.yes, "yes", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
+	flags.BoolVarP(&d.yes, "yes", "y", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
 	flags.StringVar(&d.confirm, "confirm", "", "Name of the cluster, to confirm the deletion without typing the name at the prompt.")
 	o.flags.AddFlags(flags)
 	return cmd

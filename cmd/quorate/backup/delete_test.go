@@ -18,7 +18,7 @@ import (
 func TestDelete(t *testing.T) {
 	w := newDrillWorld(t)
 	const confirmed = " --yes --confirm external:main" + fromStore
-	const drill = "delete --history " + drillSnapshot
+	const drill = "delete --history --snapshot " + drillSnapshot
 	wantObjects := func(count int) {
 		t.Helper()
 		if left, err := filepath.Glob("bucket/[ce]*"); err != nil || len(left) != count {
@@ -33,7 +33,7 @@ func TestDelete(t *testing.T) {
 	w.says(1, drill+confirmed, "in the last week", "pass --force")
 	w.says(0, drill+" --force --plan"+confirmed, "Delete 1 snapshot and 1 segment", "SnapshotsVanished",
 		"Deleted history: from 2030-01-02T14:01:00Z to 2030-01-02T14:05:00Z", "Kept history:    from 2030-01-02T14:00:00Z")
-	w.says(1, drill+" --force --yes --confirm typo"+fromStore, "typo")
+	w.says(1, drill+" --force -y --confirm typo"+fromStore, "typo")
 	check(t, os.WriteFile("bucket/"+restore.MarkerName, nil, 0o600))
 	w.says(1, drill+confirmed, "unfinished restore")
 	check(t, os.Remove("bucket/"+restore.MarkerName))

@@ -29,16 +29,16 @@ type diffOptions struct {
 func newDiffCommand(o *options) *cobra.Command {
 	var d diffOptions
 	cmd := &cobra.Command{
-		Use:   "diff BACKUP [SNAPSHOT [TO_SNAPSHOT]]",
+		Use:   "diff BACKUP",
 		Short: "Show which keys differ between two snapshots",
 		Long: `Show which keys were deleted, changed or added between two states. The output begins with a
 summary by prefix or, for Kubernetes objects, by namespace and kind. It has no values, and a key
 that was rewritten with the same value has not changed. Differences do not affect the exit code.
 
-SNAPSHOT, --revision and --time select the first state. TO_SNAPSHOT and the flags that begin with
---to select the second, which defaults to the newest snapshot. If one snapshot is named together
-with such flags, both states are read from it. Without any of these, the two newest snapshots
-are compared.
+--snapshot, --revision, --time and --latest select the first state. The flags that begin with
+--to select the second, which defaults to the newest snapshot. If --snapshot is the only named
+snapshot and another of these flags is set, both states are read from that snapshot. Without
+any of these flags, the two newest snapshots are compared.
 
 With --file instead of BACKUP, once or twice, local snapshots are read, and no cluster is
 needed. Otherwise you need the same access as for quorate backup keys.`,
@@ -55,6 +55,8 @@ needed. Otherwise you need the same access as for quorate backup keys.`,
 	cmd.Flags().StringArrayVar(&d.files, "file", nil, "Read this snapshot file instead of a backup. Repeat the flag for the second file.")
 	cmd.Flags().StringVar(&d.prefix, "prefix", "", prefixUsage)
 	cmd.Flags().BoolVar(&d.summaryOnly, "summary", false, "Print only the summary.")
+	cmd.Flags().StringVar(&d.from.snapshot, "snapshot", "", "Start from this snapshot.")
+	cmd.Flags().StringVar(&d.to.snapshot, "to-snapshot", "", "Compare with this snapshot.")
 	d.from.addScratchFlag(cmd)
 	addSkipHashCheckFlag(cmd)
 	d.from.addTargetFlags(cmd, "", "Start from")
@@ -63,6 +65,7 @@ needed. Otherwise you need the same access as for quorate backup keys.`,
 	return cmd
 }
 
+// setArgs takes BACKUP. Two further arguments are the earlier spelling of --snapshot and --to-snapshot.
 func (d *diffOptions) setArgs(args []string) error {
 	atEnds := d.from.isAtEnd() && d.to.isAtEnd()
 	switch {
@@ -70,16 +73,22 @@ func (d *diffOptions) setArgs(args []string) error {
 		return cli.UsageError(errors.New("only two snapshots can be compared"))
 	case len(d.files) == 1 && atEnds:
 		return cli.UsageError(errors.New("pass a second --file, or an earlier revision of this one with --revision"))
-	case len(args) == 1 && d.from.isAtEnd() && !atEnds:
-		return cli.UsageError(errors.New("select the first state too, with SNAPSHOT, --revision or --time"))
+	case len(args) == 1 && d.from.isAtEnd() && d.from.snapshot == "" && (!atEnds || d.to.snapshot != ""):
+		return cli.UsageError(errors.New("select the first state too, with --snapshot, --revision or --time"))
 	case len(d.files) > 0:
 		d.from.file, d.to.file = d.files[0], d.files[len(d.files)-1]
 	}
 	from, to := args[:min(len(args), 2)], args[:min(len(args), 1)]
-	if len(args) == 3 || len(args) == 2 && !atEnds {
-		to = []string{args[0], args[len(args)-1]}
+	if len(args) == 3 {
+		to = []string{args[0], args[2]}
 	}
-	return cmp.Or(d.from.setArgs(from), d.to.setArgs(to))
+	if err := cmp.Or(d.from.setArgs(from), d.to.setArgs(to)); err != nil {
+		return err
+	}
+	if len(args) < 3 && !atEnds {
+		d.to.snapshot = cmp.Or(d.to.snapshot, d.from.snapshot)
+	}
+	return nil
 }
 
 func (w *workspace) openBoth(ctx context.Context, from, to source) (a, b *opened, err error) {

@@ -62,7 +62,7 @@ type exportOptions struct {
 func newExportCommand(o *options) *cobra.Command {
 	var e exportOptions
 	cmd := &cobra.Command{
-		Use:   "export (BACKUP [SNAPSHOT] | --file FILE)",
+		Use:   "export (BACKUP | --file FILE)",
 		Short: "Print Kubernetes objects from a snapshot as YAML",
 		Long:  exportHelp,
 		Example: `  quorate backup export hourly -n factory --from-namespace shop --include-secrets > shop.yaml

@@ -34,14 +34,14 @@ func newHistoryCommand(o *options) *cobra.Command {
 	var s source
 	h := historyOptions{query: snapshot.Query{History: true, KeysOnly: true}}
 	cmd := &cobra.Command{
-		Use:   "history BACKUP [SNAPSHOT] [KEY]",
+		Use:   "history BACKUP [KEY]",
 		Short: "Show the revisions at which keys were written or deleted",
 		Long: `Show the writes and deletions of KEY, of the keys under --prefix, or of all keys, oldest
 first. --revision or --time ends the history there.
 
-Without SNAPSHOT, all snapshots and recorded changes of the last --period are searched, and
+Without --snapshot, all snapshots and recorded changes of the last --period are searched, and
 the revisions that none of them has are reported on standard error. Recorded changes have a
-time. With SNAPSHOT or --file, the history begins at that snapshot's last compaction.
+time. With --snapshot or --file, the history begins at that snapshot's last compaction.
 
 The column UNDO WITH has the flags that read a deleted or overwritten value.
 A table has one row for a revision that changed more than ten keys, unless --expand is set.
@@ -62,7 +62,7 @@ A table has one row for a revision that changed more than ten keys, unless --exp
 			case h.period < 0:
 				return cli.UsageError(errors.New("--period must be positive"))
 			case isOneSnapshot && h.period > 0:
-				return cli.UsageError(errors.New("--period cannot be combined with SNAPSHOT or --file"))
+				return cli.UsageError(errors.New("--period cannot be combined with --snapshot or --file"))
 			case isOneSnapshot:
 				history = (*workspace).historyOfSnapshot
 			}

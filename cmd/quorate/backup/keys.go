@@ -21,7 +21,7 @@ func newKeysCommand(o *options) *cobra.Command {
 	var s source
 	q := snapshot.Query{KeysOnly: true}
 	cmd := &cobra.Command{
-		Use:   "keys BACKUP [SNAPSHOT]",
+		Use:   "keys BACKUP",
 		Short: "List the keys in a snapshot",
 		Long:  "List the keys in a snapshot, with their revisions, versions, sizes and leases.\n\n" + sourceHelp,
 		Example: `  quorate backup keys hourly --prefix /orders/ -n shop
@@ -40,7 +40,7 @@ func newGetCommand(o *options) *cobra.Command {
 	var s source
 	var q snapshot.Query
 	cmd := &cobra.Command{
-		Use:   "get BACKUP [SNAPSHOT] KEY",
+		Use:   "get BACKUP KEY",
 		Short: "Print the value of a key in a snapshot",
 		Long: `Print the value of KEY, or with --prefix instead of KEY, the values of several keys.
 

@@ -40,7 +40,7 @@ func TestKeysAndGet(t *testing.T) {
 	w.gives(2, "", "use only one of --to-revision, --to-time and --to-latest\n", "diff", "hourly", "--revision", "2", "--to-revision", "3", "--to-latest")
 	w.gives(2, "", "name a backup, or pass a snapshot file with --file\n", "keys")
 	w.gives(2, "", "a.db is a file; pass it with --file\n", "keys", "a.db")
-	w.gives(2, "", "unexpected argument \"hourly\": --file replaces BACKUP and SNAPSHOT\n", "keys", "hourly", "--file", "a.db")
+	w.gives(2, "", "unexpected argument \"hourly\": --file replaces BACKUP\n", "keys", "hourly", "--file", "a.db")
 	w.gives(2, "", "name a key, or select several with --prefix\n", "get", "hourly", twoOClock)
 	w.gives(2, "", "invalid revision -1; revisions begin at 1\n", "keys", "hourly", "--revision", "-1")
 }

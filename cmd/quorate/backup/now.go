@@ -40,7 +40,7 @@ printed to standard error.
 
 Exit codes:
 
-  0  the snapshot was taken and verified or, with --wait=false, requested
+  0  the snapshot was taken and verified or, with --follow=false, requested
   1  the timeout expired, or the backup is stalled and needs your attention
   2  usage error`,
 		Example: `  quorate backup now hourly -n factory`,
@@ -49,7 +49,8 @@ Exit codes:
 			return o.takeNow(cmd, args[0], wait, timeout)
 		},
 	}
-	cmd.Flags().BoolVar(&wait, "wait", wait, "Wait until the snapshot is verified.")
+	cmd.Flags().BoolVar(&wait, "follow", wait, "Show progress until the snapshot is verified.")
+	cli.AddAlias(cmd.Flags(), "follow", "wait", "")
 	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "How long to wait for the snapshot. Unless this flag is given, the time starts again whenever the backup reports progress.")
 	o.addFlags(cmd)
 	return cmd

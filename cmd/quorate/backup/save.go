@@ -25,7 +25,7 @@ import (
 )
 
 const saveHelp = `Write a snapshot, a time or a revision as an ordinary snapshot file, and print the
-commands that restore it on each member. Without SNAPSHOT, --time, --revision or --latest,
+commands that restore it on each member. Without --snapshot, --time, --revision or --latest,
 the newest snapshot is saved. The command changes no cluster.
 
 The file's revision is raised above all that the object store has, and is marked as compacted,
@@ -64,7 +64,7 @@ func newSaveCommand(o *options) *cobra.Command {
 	var s saveOptions
 	var d dataDirOptions
 	cmd := &cobra.Command{
-		Use:   "save BACKUP [SNAPSHOT] --output-file FILE",
+		Use:   "save BACKUP --output-file FILE",
 		Short: "Write a snapshot file, or a member's data directory",
 		Long:  saveHelp,
 		Example: `  quorate backup save hourly -n shop --time 2030-01-02T15:04:05Z --output-file etcd.db
@@ -100,7 +100,7 @@ func newSaveCommand(o *options) *cobra.Command {
 	flags.BoolVar(&s.overwrite, "overwrite", false, "Replace the file if it exists.")
 	flags.BoolVar(&s.raw, "raw", false, "Write the snapshot unchanged, with its revision, history and alarms.")
 	flags.StringVar(&s.dataDir, "data-dir", "", "Data directory in the printed commands. Defaults to MEMBER.etcd.")
-	flags.StringVar(&s.snapshot, "snapshot", "", "The same as the argument SNAPSHOT.")
+	flags.StringVar(&s.snapshot, "snapshot", "", "Name of the snapshot to save or, with --time, --revision or --latest, to start from.")
 	s.addTargetFlags(cmd, "", "Save")
 	d.addFlags(cmd)
 	o.addFlags(cmd)

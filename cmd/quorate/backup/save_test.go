@@ -199,6 +199,6 @@ func TestExternalBackupIsFound(t *testing.T) {
 	b.Status.Snapshots, b.Status.EarlierEtcds = []v1alpha1.Snapshot{{Name: twoOClock}}, []v1alpha1.EarlierEtcd{{Revision: 9}}
 	check(t, w.api.Create(t.Context(), b))
 	w.says(0, "list -A", "external:hourly", "an earlier history of this cluster")
-	w.says(0, "now xeb/hourly --wait=false -n factory", "Requested a snapshot of cluster external:hourly.")
+	w.says(0, "now xeb/hourly --follow=false -n factory", "Requested a snapshot of cluster external:hourly.")
 	w.says(2, "list hourly -n factory", "use externaletcdbackup/hourly or talosetcdbackup/hourly")
 }

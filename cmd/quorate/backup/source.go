@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
-const sourceHelp = `Without SNAPSHOT, the newest snapshot is read, or one that holds --revision. With a continuous
+const sourceHelp = `Without --snapshot, the newest snapshot is read, or one that holds --revision. With a continuous
 backup, --revision, --time and --latest also reach the changes that were recorded since.
 
 ` + accessHelp
@@ -38,7 +38,8 @@ type source struct {
 
 func (s *source) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.file, "file", "", "Read this snapshot file instead of a backup. It may be compressed, or be a member's database file.")
-	cmd.Flags().StringVar(&s.snapshot, "snapshot", "", "The same as the argument SNAPSHOT.")
+	cmd.Flags().StringVar(&s.snapshot, "snapshot", "",
+		"Name of the snapshot to read or, with --time, --revision or --latest, to start from.")
 	s.addScratchFlag(cmd)
 	addSkipHashCheckFlag(cmd)
 	s.addTargetFlags(cmd, "", "Read")
@@ -58,8 +59,8 @@ func (s *source) addScratchFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.scratch, "scratch", "", "Directory for temporary files, which are unencrypted. Defaults to the system's temporary directory.")
 }
 
-// setArgs takes the arguments BACKUP [SNAPSHOT], or none with --file.
-func (s *source) setArgs(args []string) error {
+// setArgs takes the arguments BACKUP [SNAPSHOT], or none with --file. SNAPSHOT is the earlier spelling of --snapshot.
+func (s *source) setArgs(args []string) (err error) {
 	switch {
 	case s.revision < 0:
 		return cli.UsageError(fmt.Errorf("invalid revision %d; revisions begin at 1", s.revision))
@@ -68,9 +69,9 @@ func (s *source) setArgs(args []string) error {
 	case s.file != "" && s.time != nil:
 		return cli.UsageError(fmt.Errorf("a snapshot file has no times; use --%srevision, which quorate backup history shows", s.flagPrefix))
 	case s.file != "" && len(args) > 0:
-		return cli.UsageError(fmt.Errorf("unexpected argument %q: --file replaces BACKUP and SNAPSHOT", args[0]))
-	case s.snapshot != "" && (s.file != "" || len(args) > 1):
-		return cli.UsageError(errors.New("--snapshot cannot be combined with SNAPSHOT or --file"))
+		return cli.UsageError(fmt.Errorf("unexpected argument %q: --file replaces BACKUP", args[0]))
+	case s.snapshot != "" && s.file != "":
+		return cli.UsageError(fmt.Errorf("--%ssnapshot cannot be combined with --file", s.flagPrefix))
 	case s.file != "":
 		return nil
 	case len(args) == 0:
@@ -78,7 +79,9 @@ func (s *source) setArgs(args []string) error {
 	case len(args) > 2:
 		return cli.UsageError(fmt.Errorf("unexpected argument %q", args[2]))
 	case len(args) == 2:
-		s.snapshot = args[1]
+		if s.snapshot, err = cli.FlagOrArgument("--"+s.flagPrefix+"snapshot", s.snapshot, args[1]); err != nil {
+			return err
+		}
 	}
 	s.backup = args[0]
 	if filepath.Ext(s.backup) == ".db" && isFile(s.backup) {

@@ -18,7 +18,7 @@ func newUsageCommand(o *options) *cobra.Command {
 	var s source
 	q, byKind := snapshot.Query{AllVersions: true, KeysOnly: true}, false
 	cmd := &cobra.Command{
-		Use:   "usage BACKUP [SNAPSHOT]",
+		Use:   "usage BACKUP",
 		Short: "Show which keys take the most space in a snapshot",
 		Long: `Show the 50 largest groups of keys, by prefix or, for Kubernetes objects, by namespace and kind.
 Sizes are those of keys and values. Old versions are the overwritten and deleted values, and

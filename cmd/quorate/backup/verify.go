@@ -35,17 +35,17 @@ type proof struct {
 }
 
 type verifyOptions struct {
-	all     bool
-	scratch string
+	all               bool
+	snapshot, scratch string
 }
 
 func newVerifyCommand(o *options) *cobra.Command {
 	var v verifyOptions
 	cmd := &cobra.Command{
-		Use:   "verify BACKUP [SNAPSHOT]",
+		Use:   "verify BACKUP",
 		Short: "Verify that a snapshot can be restored",
 		Long: `Download a snapshot from the object store, decrypt it and open it on this machine, to
-verify that it can be restored. Without SNAPSHOT, the newest snapshot is verified.
+verify that it can be restored. Without --snapshot, the newest snapshot is verified.
 
 You need permission to get the backup, the TalosCluster that it references, if any, and
 the Secrets of both. The decrypted snapshot is written to a temporary file, which is
@@ -57,10 +57,11 @@ Exit codes:
   1  a snapshot cannot be restored, or no snapshot was found
   2  usage error`,
 		Example: `  quorate backup verify hourly -n factory
-  quorate backup verify hourly etcd-20300102T150405Z.snapshot.age -n factory -o json`,
+  quorate backup verify hourly --snapshot etcd-20300102T150405Z.snapshot.age -n factory -o json`,
 		Args: cli.UsageArgs(cobra.RangeArgs(1, 2)),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.verify(cmd, args, v) },
 	}
+	cmd.Flags().StringVar(&v.snapshot, "snapshot", "", "Name of the snapshot to verify. Defaults to the newest snapshot.")
 	cmd.Flags().BoolVar(&v.all, "all", false, "Verify every snapshot, newest first.")
 	cmd.Flags().StringVar(&v.scratch, "scratch", "", "Directory for the decrypted snapshot. Defaults to the system's temporary directory.")
 	o.addFlags(cmd)
@@ -68,14 +69,18 @@ Exit codes:
 }
 
 func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) error {
-	if v.all && len(args) > 1 {
+	name, err := cli.FlagOrArgument("--snapshot", v.snapshot, cmp.Or(args[1:]...))
+	if err != nil {
+		return err
+	}
+	if v.all && name != "" {
 		return cli.UsageError(errors.New("a snapshot name cannot be combined with --all"))
 	}
 	ctx, w := cmd.Context(), &workspace{options: o, dir: v.scratch, stderr: cmd.ErrOrStderr()}
 	if err := w.connectTo(ctx, args[0]); err != nil {
 		return err
 	}
-	entries, err := w.snapshotsToVerify(ctx, cmp.Or(args[1:]...), v.all)
+	entries, err := w.snapshotsToVerify(ctx, name, v.all)
 	if err != nil {
 		return err
 	}
@@ -122,6 +127,10 @@ func (w *workspace) prove(ctx context.Context, e snapshot.Meta) proof {
 	found, err := w.repository.Inspect(ctx, w.inspector, e)
 	if err != nil {
 		return proof{Snapshot: e.Name, Message: err.Error()}
+	}
+	// The database may still list removed members. The metadata has the live ones, which a listing drops.
+	if named, err := w.repository.Named(ctx, e.Name); err == nil && len(named.Base.Members) > 0 {
+		found.Members = named.Base.Members
 	}
 	p := proof{Snapshot: e.Name, Good: true, Revision: found.Revision, Keys: found.Keys}
 	for _, m := range found.Members {

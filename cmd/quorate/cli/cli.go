@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/operate"
@@ -79,4 +80,18 @@ func RESTConfig(flags *genericclioptions.ConfigFlags) (*rest.Config, error) {
 		return nil, fmt.Errorf("load the kubeconfig: %w", err)
 	}
 	return config, nil
+}
+
+// Connect returns a client and the namespace that the flags select. It sends no request.
+func Connect(flags *genericclioptions.ConfigFlags) (client.Client, string, error) {
+	namespace, _, err := flags.ToRawKubeConfigLoader().Namespace()
+	if err != nil {
+		return nil, "", fmt.Errorf("determine the namespace: %w", err)
+	}
+	config, err := RESTConfig(flags)
+	if err != nil {
+		return nil, "", err
+	}
+	api, err := operate.NewClient(config)
+	return api, namespace, err
 }

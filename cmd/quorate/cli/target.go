@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// ParseTime reads the value of a flag, such as --to-time, as a time in the past. It returns the time in UTC and in
+// ParseTime reads the value of a flag, such as --time, as a time in the past. It returns the time in UTC and in
 // whole seconds, or a usage error.
 func ParseTime(flag, value string, now time.Time) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339, value)
@@ -29,7 +29,7 @@ func ParseTime(flag, value string, now time.Time) (time.Time, error) {
 	return time.Time{}, UsageError(fmt.Errorf("%s %q is not a time in RFC 3339 format, such as 2030-01-02T15:04:05Z or 2030-01-02T16:04:05+01:00", flag, value))
 }
 
-// TargetFlags are --to-time, --to-revision and --to-latest.
+// TargetFlags are --time, --revision and --latest.
 type TargetFlags struct {
 	flags    *pflag.FlagSet
 	time     string
@@ -37,28 +37,33 @@ type TargetFlags struct {
 	latest   bool
 }
 
-// AddFlags defines the flags.
+// AddFlags defines the flags, and their hidden aliases --to-time, --to-revision and --to-latest.
 func (f *TargetFlags) AddFlags(flags *pflag.FlagSet) {
 	f.flags = flags
-	flags.StringVar(&f.time, "to-time", "", "Restore the state at a time, such as 2030-01-02T15:04:05Z. Requires a continuous backup.")
-	flags.Int64Var(&f.revision, "to-revision", 0, "Restore the state at an etcd revision, from a continuous backup or from the history inside a snapshot.")
-	flags.BoolVar(&f.latest, "to-latest", false, "Restore the newest state in the object store, including the changes that a continuous backup has recorded.")
+	flags.StringVar(&f.time, "time", "", "Restore the state at a time, such as 2030-01-02T15:04:05Z. Requires a continuous backup.")
+	flags.Int64Var(&f.revision, "revision", 0,
+		"Restore the state at an etcd revision, from a continuous backup or from the history inside a snapshot.")
+	flags.BoolVar(&f.latest, "latest", false,
+		"Restore the newest state in the object store, including the changes that a continuous backup has recorded.")
+	for _, name := range []string{"time", "revision", "latest"} {
+		AddAlias(flags, name, "to-"+name, "")
+	}
 }
 
 // Target returns what the flags select, or nil if none is set. An empty value is an error, so that an unset
 // variable in a script does not restore something else.
 func (f *TargetFlags) Target(now time.Time) (*v1alpha1.RestoreTarget, error) {
-	switch hasTime, hasRevision := f.flags.Changed("to-time"), f.flags.Changed("to-revision"); {
+	switch hasTime, hasRevision := f.flags.Changed("time"), f.flags.Changed("revision"); {
 	case hasTime && hasRevision, f.latest && (hasTime || hasRevision):
-		return nil, UsageError(errors.New("use only one of --to-time, --to-revision and --to-latest"))
+		return nil, UsageError(errors.New("use only one of --time, --revision and --latest"))
 	case hasTime:
-		t, err := ParseTime("--to-time", f.time, now)
+		t, err := ParseTime("--time", f.time, now)
 		if err != nil {
 			return nil, err
 		}
 		return &v1alpha1.RestoreTarget{Time: &metav1.Time{Time: t}}, nil
 	case hasRevision && f.revision < 1:
-		return nil, UsageError(errors.New("--to-revision must be at least 1"))
+		return nil, UsageError(errors.New("--revision must be at least 1"))
 	case hasRevision, f.latest:
 		return &v1alpha1.RestoreTarget{Revision: f.revision, Latest: f.latest}, nil
 	}

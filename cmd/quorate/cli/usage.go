@@ -8,7 +8,7 @@ import (
 )
 
 // ConnectionFlags returns the visible flags of a command that it shares with kubectl. A flag with the
-// same name and another description, such as --cluster for a TalosCluster, is the command's own.
+// same name and another description, such as --user for an etcd user, is the command's own.
 func ConnectionFlags(cmd *cobra.Command) *pflag.FlagSet {
 	kubectl, found := pflag.NewFlagSet("kubectl", pflag.ContinueOnError), pflag.NewFlagSet("connection", pflag.ContinueOnError)
 	NewConfigFlags().AddFlags(kubectl)

@@ -156,27 +156,16 @@ func (o *options) operationOf(ctx context.Context, namespace, arg string) (clien
 	return found, err
 }
 
-// completeTimeout bounds what a key press may wait for.
-const completeTimeout = 3 * time.Second
-
 // complete offers the first argument: operations, or only what can be released.
 func (o *options) complete(held bool) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-		if len(args) > 0 {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
-		defer cancel()
+	return cli.Complete(func(ctx context.Context, args []string) ([]string, error) {
 		namespace, err := o.connect()
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveError
+		if err != nil || len(args) > 0 {
+			return nil, err
 		}
 		found, err := operate.Find(ctx, o.client, namespace)
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveError
-		}
-		return argumentsOf(found, held), cobra.ShellCompDirectiveNoFileComp
-	}
+		return argumentsOf(found, held), err
+	})
 }
 
 // argumentsOf are arguments by which what was found can be told.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -22,13 +23,13 @@ import (
 )
 
 type explainOptions struct {
-	rules, output      string
-	caseFile, caseName string
-	before, after      string
-	subresource        string
-	user               string
-	groups             []string
-	cluster            *genericclioptions.ConfigFlags
+	rules, output       string
+	caseFile, caseName  string
+	before, after       string
+	subresource         string
+	user                string
+	groups, aliasGroups []string
+	cluster             *genericclioptions.ConfigFlags
 }
 
 const explainHelp = `Describe a rule: its purpose, expression and messages, the layers that enforce
@@ -53,6 +54,9 @@ func newExplainCommand() *cobra.Command {
   quorate policy explain no-shrink --rules policies --old before.yaml --new after.yaml`,
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.applyGroupAlias(cmd); err != nil {
+				return err
+			}
 			return runExplain(cmd.Context(), cmd.OutOrStdout(), args, o)
 		},
 		ValidArgsFunction: completeRules(&o.rules),
@@ -63,13 +67,28 @@ func newExplainCommand() *cobra.Command {
 	flags.StringVar(&o.before, "old", "", "file with the object before the change")
 	flags.StringVar(&o.after, "new", "", "file with the object after the change")
 	flags.StringVar(&o.subresource, "subresource", "", "subresource that the request changes: status or scale")
-	flags.StringVar(&o.user, "user", suite.DefaultUser.Username, "user name of the request")
-	flags.StringSliceVar(&o.groups, "group", suite.DefaultUser.Groups, "groups of the requesting user")
+	flags.StringVar(&o.user, "as", suite.DefaultUser.Username, "name of the requesting user")
+	cli.AddAlias(flags, "as", "user", "")
+	flags.StringArrayVar(&o.groups, "as-group", suite.DefaultUser.Groups, "group of the requesting user; can be repeated")
+	flags.StringSliceVar(&o.aliasGroups, "group", nil, "the same as --as-group, but separated by commas")
+	cmd.Flag("group").Hidden = true
 	flags.StringVar(o.cluster.KubeConfig, "kubeconfig", "", "kubeconfig file of the cluster with the AdmissionRule")
 	flags.StringVar(o.cluster.Context, "context", "", "kubeconfig context of that cluster")
 	addRulesFlag(cmd, &o.rules)
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	return cmd
+}
+
+// applyGroupAlias reads --group, which unlike kubectl's --as-group splits its value at commas.
+func (o *explainOptions) applyGroupAlias(cmd *cobra.Command) error {
+	if !cmd.Flags().Changed("group") {
+		return nil
+	}
+	if cmd.Flags().Changed("as-group") && !sets.New(o.groups...).Equal(sets.New(o.aliasGroups...)) {
+		return cli.UsageError(errors.New("--as-group and --group differ; use only --as-group"))
+	}
+	o.groups = o.aliasGroups
+	return nil
 }
 
 // explanation is all that is told of a rule.

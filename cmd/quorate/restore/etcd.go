@@ -20,13 +20,15 @@ import (
 
 const etcdHelp = `Restore an Etcd from a snapshot of its EtcdBackup. All writes after the snapshot are lost.
 
-With --to-time, --to-revision or --to-latest, the controller first builds a snapshot
+With --time, --revision or --latest, the controller first builds a snapshot
 with that state, while the members keep running.
 
 With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
 from its most up-to-date surviving member. Use --without for each member whose node
-will stay powered off. If the other side of a migration is lost, give its members up
-with --without-foreign. The Etcd's Quorate condition has the complete command.
+will stay powered off. If that member is unreachable, its PVC is deleted.
+
+If the other side of a migration is lost, give its members up with --without-foreign.
+The Etcd's Quorate condition has the complete command.
 
 The command prints a plan, asks for confirmation and for the name of the Etcd, and
 creates an EtcdOperation, which the controller carries out. It requires --override
@@ -45,7 +47,7 @@ const etcdExample = `  # Show what a restore of the newest snapshot would lose
   quorate restore etcd orders --override --follow
 
   # Restore the state at a time, from a continuous backup
-  quorate restore etcd orders --to-time 2030-01-02T15:04:05Z --override --follow
+  quorate restore etcd orders --time 2030-01-02T15:04:05Z --override --follow
 
   # Recover from a lost quorum, without two members whose nodes are gone
   quorate restore etcd orders --recover-quorum --without orders-1 --without orders-2 --override`
@@ -66,7 +68,8 @@ func newEtcdCommand(version string) *cobra.Command {
 			return runRestore(cmd, *o)
 		},
 	}
-	o.addFlags(cmd, "backup", "recover-quorum", "without", "override", "follow")
+	o.addFlags(cmd, "backup", "recover-quorum", "without", "override", "follow", "without-undo", "write-stop-deadline")
+	o.addCompletion(cmd, &v1alpha1.EtcdList{}, &v1alpha1.EtcdBackupList{})
 	cmd.Flag("without").Usage = "Name of a member of this Etcd that is permanently lost. Its node must stay powered off. " +
 		"If the member is unreachable, its PVC is deleted. Can be repeated."
 	cmd.Flags().Func("without-foreign", "The `IDs` of all members on the lost side of a shared cluster, separated by commas. "+
@@ -99,7 +102,7 @@ func (o options) checkEtcd() error {
 	case o.recoverQuorum && (l.backup != "" || l.snapshot != "" || l.withoutUndo):
 		return cli.UsageError(errors.New("--recover-quorum does not use a snapshot and cannot be combined with --backup, --snapshot or --without-undo"))
 	case o.recoverQuorum && l.target != nil:
-		return cli.UsageError(errors.New("--recover-quorum keeps all data of a member and cannot be combined with --to-time, --to-revision or --to-latest"))
+		return cli.UsageError(errors.New("--recover-quorum keeps all data of a member and cannot be combined with --time, --revision or --latest"))
 	case o.recoverQuorum && l.writeStopDeadline > 0:
 		return cli.UsageError(errors.New("--recover-quorum is for a cluster that accepts no writes and cannot be combined with --write-stop-deadline"))
 	case !l.override && !l.planOnly:
@@ -151,15 +154,7 @@ func (o options) showAndSubmit(ctx context.Context, kube client.Client, shown sh
 }
 
 func (o options) readEtcd(ctx context.Context) (client.Client, *v1alpha1.Etcd, error) {
-	namespace, _, err := o.flags.ToRawKubeConfigLoader().Namespace()
-	if err != nil {
-		return nil, nil, fmt.Errorf("determine the namespace: %w", err)
-	}
-	config, err := cli.RESTConfig(o.flags)
-	if err != nil {
-		return nil, nil, err
-	}
-	kube, err := operate.NewClient(config)
+	kube, namespace, err := cli.Connect(o.flags)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -170,11 +165,13 @@ func (o options) readEtcd(ctx context.Context) (client.Client, *v1alpha1.Etcd, e
 	return kube, e, nil
 }
 
+var errBlocked = errors.New("the operation is blocked; see the reason at the end of the plan")
+
 // submitEtcdPlan asks for confirmation and creates the operation. It returns the operation as last read, or nil
 // if none was created.
 func submitEtcdPlan(ctx context.Context, kube client.Client, plan *operate.EtcdPlan, l liveOptions, person *cli.Person) (*v1alpha1.EtcdOperation, error) {
 	if plan.Blocked != "" {
-		return nil, errors.New("the operation is blocked; see the reason at the end of the plan")
+		return nil, errBlocked
 	}
 	if l.planOnly {
 		return nil, nil

@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -17,8 +16,8 @@ import (
 const keysHelp = `Write earlier keys back into a running Etcd. Nothing stops, and no key is deleted.
 
 With only --revision, the keys are read from the history of the running cluster. With
---backup, --snapshot or --time, they are read from an EtcdBackup. Without any of these,
-they are read from the newest snapshot.
+--backup, --snapshot, --time or --latest, they are read from an EtcdBackup. Without any
+of these, they are read from the newest snapshot.
 
 By default, only missing keys are created, and keys that had a lease are skipped. A key
 that is written or deleted after the plan was made is always left alone.
@@ -41,20 +40,22 @@ const keysExample = `  # Show which keys of revision 48100 are missing
   # Bring them back, and wait until that is done
   quorate restore keys orders --prefix /orders/ --revision 48100 --override --follow
 
+  # Write the operation to a file, to review it and apply it with kubectl
+  quorate restore keys orders --prefix /orders/ --revision 48100 --manifest > undelete.yaml
+
   # Also reset changed keys to their values in a snapshot
   quorate restore keys orders --prefix /config/ --snapshot etcd-20300102T150405Z.snapshot.age --overwrite --override`
 
 type keysOptions struct {
 	*options
-	request  operate.KeysRequest
-	revision int64
-	time     string
+	request        operate.KeysRequest
+	printsManifest bool
 }
 
 func newKeysCommand(version string) *cobra.Command {
 	o := &keysOptions{options: newOptions(version)}
 	cmd := &cobra.Command{
-		Use:     "keys ETCD --prefix PREFIX",
+		Use:     "keys NAME --prefix PREFIX",
 		Short:   "Write deleted or changed keys back into a running Etcd",
 		Long:    keysHelp,
 		Example: keysExample,
@@ -69,24 +70,24 @@ func newKeysCommand(version string) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.request.Prefix, "prefix", "", `Restore the keys that begin with this text. Required. "" selects all keys.`)
-	flags.Int64Var(&o.revision, "revision", 0, "Read the keys as they were at this etcd revision.")
-	flags.StringVar(&o.time, "time", "", "Read the keys as they were at a time, such as 2030-01-02T15:04:05Z. Requires a continuous backup.")
 	flags.BoolVar(&o.request.Overwrite, "overwrite", false, "Also replace the values of existing keys.")
 	flags.BoolVar(&o.request.IncludeLeased, "include-leased", false, "Also restore keys whose lease still exists, with that lease.")
-	for _, name := range []string{"backup", "snapshot", "override", "plan", "follow", "yes", "confirm"} {
-		flags.AddFlag(o.restoreFlags.Lookup(name))
-	}
+	flags.BoolVar(&o.printsManifest, "manifest", false, "Print the EtcdOperation for kubectl apply instead of creating it. Implies --plan.")
+	o.addFlags(cmd, "backup", "override", "follow")
+	o.addCompletion(cmd, &v1alpha1.EtcdList{}, &v1alpha1.EtcdBackupList{})
+	cmd.Flag("revision").Usage = "Read the keys as they were at this etcd revision."
+	cmd.Flag("time").Usage = "Read the keys as they were at a time, such as 2030-01-02T15:04:05Z. Requires a continuous backup."
+	cmd.Flag("latest").Usage = "Read the keys from the newest state in the object store, including the recorded changes."
 	cmd.Flag("backup").Usage = "Name of the EtcdBackup to read the keys from."
 	cmd.Flag("snapshot").Usage = "Name of the snapshot to read the keys from."
 	cmd.Flag("override").Usage = "Confirm that you accept the writes shown in the plan. Requires the RBAC verb override."
-	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.flags.AddFlags(flags)
 	return cmd
 }
 
 // complete checks the flags, and fills in the request. An empty source flag is an error, so that an unset
 // variable in a script does not select another source.
-func (o *keysOptions) complete(cmd *cobra.Command) error {
+func (o *keysOptions) complete(cmd *cobra.Command) (err error) {
 	isSet, l := cmd.Flags().Changed, o.livePart
 	switch {
 	case o.etcd == "":
@@ -97,24 +98,15 @@ func (o *keysOptions) complete(cmd *cobra.Command) error {
 		return cli.UsageError(errors.New("--prefix must be UTF-8 text; use the text that precedes the binary part"))
 	case isSet("backup") && l.backup == "", isSet("snapshot") && l.snapshot == "":
 		return cli.UsageError(errors.New("--backup and --snapshot must not be empty"))
-	case isSet("revision") && isSet("time"):
-		return cli.UsageError(errors.New("use only one of --revision and --time"))
-	case isSet("revision") && o.revision < 1:
-		return cli.UsageError(errors.New("--revision must be at least 1"))
-	case isSet("revision"):
-		o.request.Target = &v1alpha1.RestoreTarget{Revision: o.revision}
-	case isSet("time"):
-		t, err := cli.ParseTime("--time", o.time, time.Now())
-		if err != nil {
-			return err
-		}
-		o.request.Target = &v1alpha1.RestoreTarget{Time: &metav1.Time{Time: t}}
+	}
+	if o.request.Target, err = o.target.Target(time.Now()); err != nil {
+		return err
 	}
 	o.request.Backup, o.request.Snapshot = l.backup, l.snapshot
 	if err := cli.CheckOutput(o.output, cli.ListFormats); err != nil {
 		return err
 	}
-	if !l.override && !l.planOnly {
+	if !l.override && !l.planOnly && !o.printsManifest {
 		return errors.New("restoring keys requires --override, because it writes to the running cluster. Use --plan to see what would be written")
 	}
 	return nil
@@ -130,6 +122,27 @@ func (o *keysOptions) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	if o.printsManifest {
+		return o.printManifest(cmd, plan)
+	}
 	o.livePart.planOnly = o.livePart.planOnly || !plan.HasWrites()
 	return o.showAndSubmit(ctx, kube, plan, plan.EtcdPlan(), person, stdout)
+}
+
+// printManifest prints the plan on standard error, and the operation on standard output unless it would write no key.
+func (o *keysOptions) printManifest(cmd *cobra.Command, plan *operate.KeysPlan) error {
+	switch err := plan.WriteText(cmd.ErrOrStderr()); {
+	case err != nil:
+		return err
+	case plan.Blocked != "":
+		return errBlocked
+	case !plan.HasWrites():
+		return nil
+	}
+	output := o.output
+	if output == "table" {
+		output = "yaml"
+	}
+	op, _ := plan.EtcdPlan().Operation(time.Now())
+	return cli.PrintData(cmd.OutOrStdout(), operate.ForOutput(op), output)
 }

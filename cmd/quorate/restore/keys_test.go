@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -64,6 +65,7 @@ func TestKeysCreatesTheOperation(t *testing.T) {
 	nightly := v1alpha1.LocalRef{Name: "nightly"}
 	for flags, keys := range map[string]v1alpha1.KeysRestore{
 		"--revision 7 --overwrite": {Target: &v1alpha1.RestoreTarget{Revision: 7}, Overwrite: true},
+		"--latest":                 {BackupRef: nightly, Target: &v1alpha1.RestoreTarget{Latest: true}},
 		"--include-leased":         {BackupRef: nightly, Snapshot: lostSnapshot, IncludeLeased: true},
 	} {
 		keys.Prefix, keys.PlannedRevision = "/orders/", 9
@@ -74,6 +76,13 @@ func TestKeysCreatesTheOperation(t *testing.T) {
 		got := execute(t, "y\norders\n", "keys orders --prefix /orders/ --override "+flags, serve(t, api)...)
 		if got.code != cli.ExitOK || !reflect.DeepEqual(api.created, want) || api.dryRun != nil || !strings.Contains(got.stdout, "3  missing, will be created") {
 			t.Errorf("%s: created %+v, left %v: %+v", flags, api.created, api.dryRun, got)
+		}
+
+		got = execute(t, "", "keys orders --prefix /orders/ --manifest "+flags, serve(t, api)...)
+		var printed v1alpha1.EtcdOperation
+		check(t, yaml.UnmarshalStrict([]byte(got.stdout), &printed))
+		if printed.Kind != "EtcdOperation" || !reflect.DeepEqual(printed.Spec, want[0]) || !strings.Contains(got.stderr, "3  missing") {
+			t.Errorf("%s --manifest: %+v", flags, got)
 		}
 	}
 }
@@ -94,6 +103,8 @@ func TestKeysCreatesNoOperation(t *testing.T) {
 		{&keysAPI{result: some}, "--prefix /o --override --yes --confirm other", cli.ExitFailed, "3 missing"},
 		{&keysAPI{result: counted(v1alpha1.KeyCounts{Kept: 1})}, "--prefix /o --override --yes --confirm orders", cli.ExitOK, "No key would be written"},
 		{&keysAPI{result: oldManager}, "--prefix /o --override --yes --confirm orders", cli.ExitFailed, tooOld},
+		{&keysAPI{result: some}, "--prefix /o --manifest -o json --override -y --confirm orders", cli.ExitOK, `"kind": "EtcdOperation"`},
+		{&keysAPI{result: oldManager}, "--prefix /o --manifest", cli.ExitFailed, tooOld},
 		{&keysAPI{refusal: oldCRD}, "--prefix /o --override --yes --confirm orders", cli.ExitFailed, tooOld},
 		{&keysAPI{}, "--prefix /o --plan --time 2020-01-02T15:04:05Z", cli.ExitFailed, "No backup can restore"},
 		{&keysAPI{}, "--prefix /o", cli.ExitFailed, "requires --override"},

@@ -1,10 +1,12 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +28,8 @@ import (
 )
 
 const talosHelp = `Restore the etcd of a Talos cluster whose Kubernetes API is available. All writes after
-the snapshot are lost, and the Kubernetes API is down during the restore.
+the snapshot are lost, and the Kubernetes API is down during the restore. NAME defaults
+to the only TalosCluster in the namespace.
 
 The command prints a plan: what will be lost, the steps, and anything that blocks the
 restore. It then asks for confirmation and for the name of the cluster, and creates a
@@ -51,23 +54,34 @@ const talosExample = `  # Show what a restore of the newest snapshot would lose
   quorate restore talos --override --follow
 
   # Restore the state at a time, from a continuous backup
-  quorate restore talos --to-time 2030-01-02T15:04:05Z --override
+  quorate restore talos --time 2030-01-02T15:04:05Z --override
 
   # Restore a specific snapshot
-  quorate restore talos --cluster prod --backup nightly --snapshot etcd-20300102T150405Z.snapshot.age --override`
+  quorate restore talos prod --backup nightly --snapshot etcd-20300102T150405Z.snapshot.age --override`
 
 func newTalosCommand(version string) *cobra.Command {
 	o := newOptions(version)
 	o.live = true
 	cmd := &cobra.Command{
-		Use:     "talos",
+		Use:     "talos [NAME]",
 		Short:   "Restore a Talos cluster whose Kubernetes API is available",
 		Long:    talosHelp,
 		Example: talosExample,
-		Args:    cli.UsageArgs(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
+		Args:    cli.UsageArgs(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if slices.Contains(args, "") { // An unset variable in a script must not select the default.
+				return cli.UsageError(errors.New("the name of the TalosCluster must not be empty"))
+			}
+			if o.livePart.cluster, err = cli.FlagOrArgument("--cluster", o.livePart.cluster, cmp.Or(args...)); err != nil {
+				return err
+			}
+			return runRestore(cmd, *o)
+		},
 	}
-	o.addFlags(cmd, "cluster", "backup", "override", "follow", "allow-unsigned", "allow-unconditional-store", "installation")
+	o.addFlags(cmd, "cluster", "backup", "override", "follow", "allow-unsigned", "allow-unconditional-store", "installation",
+		"without-undo", "write-stop-deadline")
+	cmd.Flag("cluster").Hidden = true
+	o.addCompletion(cmd, &v1alpha1.TalosClusterList{}, &v1alpha1.TalosEtcdBackupList{})
 	o.flags.AddFlags(cmd.Flags())
 	return cmd
 }
@@ -85,13 +99,14 @@ type liveOptions struct {
 }
 
 func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.cluster, "cluster", "", "TalosCluster to restore. Defaults to the only TalosCluster in the namespace.")
+	flags.StringVar(&o.cluster, "cluster", "", "The same as the argument NAME.")
 	flags.StringVar(&o.backup, "backup", "", "Name of the backup that has the snapshot. Not needed if the cluster has only one backup.")
-	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, excluding the safety snapshots taken before restores. With a --to flag, it names the snapshot to start from.")
+	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, "+
+		"excluding the safety snapshots taken before restores. With --time, --revision or --latest, it names the snapshot to start from.")
 	flags.BoolVar(&o.override, "override", false, "Confirm that you accept the data loss shown in the plan. Requires the RBAC verb override.")
 	flags.BoolVar(&o.planOnly, "plan", false, "Print the plan and exit without changing anything.")
 	flags.BoolVar(&o.follow, "follow", false, "Show progress until the restore ends.")
-	flags.BoolVar(&o.yes, "yes", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
+	flags.BoolVarP(&o.yes, "yes", "y", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
 	flags.StringVar(&o.confirm, "confirm", "", "Name of the cluster, to confirm the restore without typing the name at the prompt.")
 	flags.BoolVar(&o.withoutUndo, "without-undo", false, "Do not take a safety snapshot of the current data before the restore. When resuming an offline restore, do not complete the existing one.")
 	flags.DurationVar(&o.writeStopDeadline, "write-stop-deadline", 0, "How long writes may be stopped before the point of no return, from 30s to 24h. After that, writes resume and the restore pauses. Defaults to 5m plus 2m per GiB.")

@@ -35,7 +35,7 @@ It prints a plan, and asks for confirmation and for the name of the cluster firs
 
 If the store has the marker of an unfinished restore, the command resumes that restore.
 Otherwise it starts a new one, which requires --node-endpoint, and --snapshot or one of
---to-time, --to-revision and --to-latest. Use --without for each control plane node that
+--time, --revision and --latest. Use --without for each control plane node that
 will stay powered off.
 
 ` + cli.CredentialSourcesHelp + `
@@ -49,7 +49,7 @@ Exit codes:
 const talosOfflineExample = `  # Restore a cluster that has lost its etcd
   quorate restore talos-offline --bundle secrets.yaml \
     --store s3://backups/prod --s3-endpoint https://s3.example.com \
-    --to-latest \
+    --latest \
     --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13
 
   # Resume an unfinished restore, without a node that does not come back
@@ -67,13 +67,16 @@ func newTalosOfflineCommand(version string) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
 	}
 	o.addFlags(cmd, "bundle", "store", "s3-endpoint", "s3-host-style", "s3-region", "s3-ca", "s3-server-side-encryption", "s3-kms-key-id",
-		"azure-endpoint", "azure-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned")
-	cmd.Flag("snapshot").Usage = "Name of the snapshot to restore or, with a --to flag, to start from. Not needed to resume a restore."
+		"azure-endpoint", "azure-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned", "scratch",
+		"without-undo", "write-stop-deadline")
+	cmd.Flag("snapshot").Usage = "Name of the snapshot to restore or, with --time, --revision or --latest, to start from. " +
+		"Not needed to resume a restore."
 	return cmd
 }
 
 type recoverOptions struct {
 	version, bundle string
+	scratch         string
 	store           cli.StoreFlags
 	nodes, without  []string
 	adoptMarker     bool
@@ -81,6 +84,8 @@ type recoverOptions struct {
 
 func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.bundle, "bundle", "", "Path to the Talos secrets bundle. Required.")
+	flags.StringVar(&o.scratch, "scratch", "",
+		"Directory for temporary files, which are unencrypted. Defaults to the system's temporary directory.")
 	o.store.AddFlags(flags, "Required.")
 	flags.StringVar((*string)(&o.store.Encryption), "s3-server-side-encryption", "", "Server-side encryption to request for new objects: AES256 or aws:kms.")
 	flags.StringVar(&o.store.KMSKeyID, "s3-kms-key-id", "", "ID, alias or ARN of the KMS key for new objects. Implies --s3-server-side-encryption aws:kms.")
@@ -124,9 +129,9 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 	if err != nil {
 		return nil, nil, err
 	}
-	dir, err := os.MkdirTemp("", "quorate-restore-")
+	dir, err := os.MkdirTemp(o.scratch, "quorate-restore-")
 	if err != nil {
-		return nil, nil, fmt.Errorf("create a temporary directory for the snapshot: %w", err)
+		return nil, nil, fmt.Errorf("create a temporary directory for the snapshot: %w; choose another with --scratch", err)
 	}
 	folder, err := restore.OpenFolder(filepath.Join(dir, "job"), filepath.Join(dir, "keys"))
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -47,7 +49,7 @@ func TestRestoreRecoverAsks(t *testing.T) {
 		{"", []string{"--live", "--recover-cluster"}, cli.ExitUsage, "quorate: specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down\n"},
 		{"", whole[:1], cli.ExitUsage, "quorate: --bundle is required: pass the path to the cluster's Talos secrets bundle\n"},
 		{"", whole[:3], cli.ExitUsage, "quorate: --store is required: pass the location of the backups, as s3://bucket/prefix, azure://container/prefix or a directory\n"},
-		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to resume: the object store has no restore marker. To start a restore, specify --to-latest, another target or --snapshot, and the Talos API address of each control plane node with --node-endpoint\n"},
+		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to resume: the object store has no restore marker. To start a restore, specify --latest, another target or --snapshot, and the Talos API address of each control plane node with --node-endpoint\n"},
 		{"", append(slices.Clone(whole[:4]), l.folder+"s"), cli.ExitUsage, "quorate: " + l.folder + "s is not a directory. Set --store to the directory that contains the backups, to s3://bucket/prefix or to azure://container/prefix\n"},
 		{"n\n", whole, cli.ExitFailed, ask + "quorate: declined; nothing was changed\n"},
 		{"", whole, cli.ExitFailed, ask + "\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt\n"},
@@ -143,5 +145,26 @@ func TestSafetySnapshotIsInEveryOutput(t *testing.T) {
 				t.Errorf("-o %s lacks %q:\n%s", output, want, &out)
 			}
 		}
+	}
+}
+
+func TestOfflineRestoreUsesScratch(t *testing.T) {
+	l, scratch := newLost(t), t.TempDir()
+	check(t, os.Remove(l.temp))
+	node := httptest.NewServer(http.NotFoundHandler()) // It is no Talos node, which the plan tolerates.
+	defer node.Close()
+	args := []string{
+		"talos-offline", "--plan", "--bundle", l.bundle, "--store", l.folder, "--snapshot", lostSnapshot,
+		"--node-endpoint", node.Listener.Addr().String(),
+	}
+	if code, _, errs := l.run(t, "", args...); code != cli.ExitFailed || !strings.Contains(errs, "choose another with --scratch") {
+		t.Errorf("without a temporary directory: exit code %d: %s", code, errs)
+	}
+	t.Chdir(scratch)
+	if code, _, errs := l.run(t, "", append(args, "--scratch", ".")...); code != cli.ExitOK {
+		t.Errorf("exit code %d: %s", code, errs)
+	}
+	if left, err := os.ReadDir(scratch); err != nil || len(left) > 0 {
+		t.Errorf("left %v: %v", left, err)
 	}
 }

@@ -34,7 +34,7 @@ const restoreHelp = `Restore etcd from a snapshot, or to a time or a revision. A
 Choose the subcommand for what you need to restore:
 
   etcd NAME       an Etcd resource
-  talos           a Talos cluster whose Kubernetes API is available
+  talos [NAME]    a Talos cluster whose Kubernetes API is available
   talos-offline   a Talos cluster whose Kubernetes API is down
 
 To bring back deleted keys of an Etcd and lose no other write, use the subcommand keys.
@@ -86,7 +86,8 @@ func newOptions(version string) *options {
 
 // addFlags gives a subcommand the flags that every restore has, and the named ones.
 func (o *options) addFlags(cmd *cobra.Command, names ...string) {
-	for _, name := range append(names, "snapshot", "to-time", "to-revision", "to-latest", "plan", "yes", "confirm", "without-undo", "write-stop-deadline") {
+	names = append(names, "snapshot", "time", "revision", "latest", "to-time", "to-revision", "to-latest", "plan", "yes", "confirm")
+	for _, name := range names {
 		cmd.Flags().AddFlag(o.restoreFlags.Lookup(name))
 	}
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
@@ -102,7 +103,7 @@ func runRestore(cmd *cobra.Command, o options) (err error) {
 		return err
 	}
 	if o.livePart.target != nil && o.livePart.allowUnsigned {
-		return cli.UsageError(errors.New("--allow-unsigned cannot be combined with --to-time, --to-revision or --to-latest, which use only verified snapshots"))
+		return cli.UsageError(errors.New("--allow-unsigned cannot be combined with --time, --revision or --latest, which use only verified snapshots"))
 	}
 	deadline := o.livePart.writeStopDeadline
 	isInRange := deadline >= restore.MinWriteStop && deadline <= restore.MaxWriteStop

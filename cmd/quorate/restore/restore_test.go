@@ -115,6 +115,15 @@ func TestTalosCreatesTheOperation(t *testing.T) {
 	}
 }
 
+func TestTalosTakesTheClusterAsAnArgument(t *testing.T) {
+	api := serve(t, http.NotFoundHandler())
+	for _, line := range []string{"talos pier", "talos --cluster pier", "talos pier --cluster pier"} {
+		if got := execute(t, "", line+" --plan", api...); !strings.Contains(got.stderr, "pier") || strings.Contains(got.stderr, "differ") {
+			t.Errorf("%s did not look for the cluster: %+v", line, got)
+		}
+	}
+}
+
 func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 	l := newLost(t)
 	etcd, talos := serve(t, etcdAPI("orders", nil)), serve(t, &liveAPI{allowed: true})
@@ -138,6 +147,9 @@ func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 		{"etcd orders", "--plan --write-stop-deadline 0", etcd, cli.ExitUsage, "must be between 30s and 24h"},
 		{"talos", "--plan --write-stop-deadline 29s", talos, cli.ExitUsage, "must be between 30s and 24h"},
 		{"talos-offline", "--plan --write-stop-deadline 25h", offline, cli.ExitUsage, "must be between 30s and 24h"},
+		{"etcd orders", "-y --confirm orders", etcd, cli.ExitFailed, "requires --override"},
+		{"etcd orders", "-y --override", etcd, cli.ExitFailed, "Use --confirm to pass the name"},
+		{"etcd orders", "--plan --to-revision 7", etcd, cli.ExitFailed, "revision 7"},
 		{"talos-offline", "", nil, cli.ExitUsage, "--bundle is required"},
 		{"talos-offline", "--plan", offline, cli.ExitOK, "127.9.8.7:1, 127.9.8.8:1"},
 		{"talos-offline", "--yes --confirm test", offline, cli.ExitFailed, `"test" does not match the cluster name "prod"`},
@@ -153,7 +165,7 @@ func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 }
 
 func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
-	const shared = " snapshot to-time to-revision to-latest plan yes confirm without-undo write-stop-deadline output"
+	const shared = " snapshot time revision latest plan yes confirm without-undo write-stop-deadline output"
 	kubectl := pflag.NewFlagSet("kubectl", pflag.ContinueOnError)
 	newOptions("").flags.AddFlags(kubectl)
 	var connection string
@@ -162,8 +174,8 @@ func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
 	parent := NewCommand("")
 	for line, own := range map[string]string{
 		"etcd orders":   "backup recover-quorum without override follow" + shared + connection,
-		"talos":         "cluster backup override follow allow-unsigned allow-unconditional-store installation" + shared + connection,
-		"talos-offline": "bundle store s3-endpoint s3-host-style s3-region s3-ca s3-server-side-encryption s3-kms-key-id azure-endpoint azure-ca node-endpoint without adopt-marker allow-unsigned" + shared,
+		"talos":         "backup override follow allow-unsigned allow-unconditional-store installation" + shared + connection,
+		"talos-offline": "bundle scratch store s3-endpoint s3-host-style s3-region s3-ca s3-server-side-encryption s3-kms-key-id azure-endpoint azure-ca node-endpoint without adopt-marker allow-unsigned" + shared,
 	} {
 		cmd, _, err := parent.Find(strings.Fields(line))
 		check(t, err)
@@ -173,7 +185,8 @@ func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
 			}
 		}
 		parent.Flags().VisitAll(func(f *pflag.Flag) {
-			if slices.Contains(strings.Fields(own), f.Name) {
+			isAlias := strings.HasPrefix(f.Name, "to-") || line == "talos" && f.Name == "cluster"
+			if isAlias || slices.Contains(strings.Fields(own), f.Name) {
 				return
 			}
 			want := outcome{code: cli.ExitUsage, stderr: "unknown flag: --" + f.Name}
@@ -191,7 +204,8 @@ func TestArguments(t *testing.T) {
 	}{
 		{[]string{"etcd"}, "accepts 1 arg(s), received 0"},
 		{[]string{"etcd", ""}, "the name of the Etcd must not be empty"},
-		{[]string{"talos", "prod"}, `unknown command "prod" for "quorate restore talos"`},
+		{[]string{"talos", ""}, "the name of the TalosCluster must not be empty"},
+		{[]string{"talos", "prod", "--cluster", "test"}, `--cluster "test" and the argument "prod" differ; use only one of them`},
 		{[]string{"talos-offline", "prod"}, `unknown command "prod" for "quorate restore talos-offline"`},
 		{[]string{"orders"}, `unknown command "orders" for "quorate restore"`},
 	} {

@@ -15,7 +15,7 @@ import (
 func TestTargetReachesTheOperation(t *testing.T) {
 	want := &v1alpha1.RestoreTarget{Latest: true, BaseSnapshot: lostSnapshot}
 	created := make(chan v1alpha1.EtcdOperationSpec, 2)
-	got := execute(t, "", "etcd orders --override --yes --confirm orders --to-latest --snapshot "+lostSnapshot, serve(t, etcdAPI("orders", created))...)
+	got := execute(t, "", "etcd orders --override --yes --confirm orders --latest --snapshot "+lostSnapshot, serve(t, etcdAPI("orders", created))...)
 	if got.code != cli.ExitOK || len(created) != 1 {
 		t.Fatalf("%d operations, %+v", len(created), got)
 	}
@@ -24,7 +24,7 @@ func TestTargetReachesTheOperation(t *testing.T) {
 	}
 
 	api := &liveAPI{allowed: true}
-	got = execute(t, "y\nprod\n", "talos --override --to-latest --snapshot "+lostSnapshot, serve(t, api)...)
+	got = execute(t, "y\nprod\n", "talos --override --latest --snapshot "+lostSnapshot, serve(t, api)...)
 	if got.code != cli.ExitOK || len(api.created) != 1 || !strings.Contains(got.stdout, "Target: the latest state") {
 		t.Fatalf("%d operations, %+v", len(api.created), got)
 	}
@@ -34,7 +34,7 @@ func TestTargetReachesTheOperation(t *testing.T) {
 }
 
 func TestOldCRDIsExplained(t *testing.T) {
-	got := execute(t, "", "etcd orders --override --to-latest", serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	got := execute(t, "", "etcd orders --override --latest", serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if path.Base(r.URL.Path) != "etcdoperations" {
 			etcdAPI("orders", nil)(w, r)
 			return
@@ -51,7 +51,7 @@ func TestOldCRDIsExplained(t *testing.T) {
 
 func TestTargetExcludesOtherFlags(t *testing.T) {
 	for _, line := range []string{"etcd orders --plan --recover-quorum", "talos --plan --allow-unsigned", "talos-offline --allow-unsigned"} {
-		if got := execute(t, "", line+" --to-revision 7"); got.code != cli.ExitUsage || !strings.Contains(got.stderr, "cannot be combined with --to-time") {
+		if got := execute(t, "", line+" --revision 7"); got.code != cli.ExitUsage || !strings.Contains(got.stderr, "cannot be combined with --time") {
 			t.Errorf("%s: got %+v", line, got)
 		}
 	}
