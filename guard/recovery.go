@@ -157,7 +157,7 @@ func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperati
 		return fmt.Sprintf("Unreachable members may have newer writes: %s. %s", strings.Join(p.Silent, ", "), wayOut)
 	case best.State != v1alpha1.DiskLog:
 		return "No member has any data left. Restore the latest state of a backup instead: " +
-			"replace --recover-quorum with --to-latest --without-undo."
+			"replace --recover-quorum with --latest --without-undo."
 	case isJoining(e) && !p.hasVotersLog(e, order):
 		return "No member of this Etcd is known to have received all data of the cluster that it was joining. " +
 			"Instead, " + importAMember

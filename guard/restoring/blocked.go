@@ -340,7 +340,7 @@ type Recovery struct {
 	KMSKeyID             string
 }
 
-// Command is the command line.
+// Command is the command line. Programs read it from a plan's JSON, so the target's flags keep their earlier spelling.
 func (r Recovery) Command() string {
 	args := []string{"quorate", "restore", "talos-offline", "--bundle", "BUNDLE.yaml", "--store", cmp.Or(r.Store, "s3://BUCKET/PREFIX")}
 	if strings.HasPrefix(r.Store, "azure://") {

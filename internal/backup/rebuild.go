@@ -298,6 +298,6 @@ func (s surveyedState) restoreAdvice(etcd string) string {
 	} else {
 		command = append(command, "--backup", s.backup)
 	}
-	command = append(command, "--snapshot", s.Base.Name, "--to-revision", strconv.FormatInt(s.Revision, 10), "--plan")
+	command = append(command, "--snapshot", s.Base.Name, "--revision", strconv.FormatInt(s.Revision, 10), "--plan")
 	return fmt.Sprintf(advice, shell.Command(command...))
 }

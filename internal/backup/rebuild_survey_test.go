@@ -69,7 +69,7 @@ func TestRebuildJudgesBothStores(t *testing.T) {
 		"a reset on purpose":       {named, snapshots{early, late}, snapshots{copied}, "lacks the copy: true [The"},
 		"the command after a reset": {
 			named, snapshots{early, late}, snapshots{copied},
-			"quorate restore etcd main -n shop --backup hourly --snapshot " + copied.Name + " --to-revision 1000000090 --plan",
+			"quorate restore etcd main -n shop --backup hourly --snapshot " + copied.Name + " --revision 1000000090 --plan",
 		},
 		"a stale snapshot":       {named, snapshots{early, copied}, nil, "waits: an earlier Etcd"},
 		"an outdated Etcd":       {latest, snapshots{outdated}, snapshots{outdated, copied}, "baseSnapshot: " + copied.Name},

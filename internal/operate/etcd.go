@@ -179,7 +179,7 @@ func (p *EtcdPlan) addRecordedChanges(ctx context.Context, kube client.Reader, e
 	}
 	for _, b := range all.Items {
 		if newest, ok := listed.Of(&b).NewestRange(); ok && b.Spec.EtcdRef.Name == e.Name {
-			p.Lost = append(p.Lost, fmt.Sprintf("EtcdBackup %s has recorded the writes up to %s (revision %d). If %s was down or cut off before then, a restore loses less: use --to-latest instead of --recover-quorum.",
+			p.Lost = append(p.Lost, fmt.Sprintf("EtcdBackup %s has recorded the writes up to %s (revision %d). If %s was down or cut off before then, a restore loses less: use --latest instead of --recover-quorum.",
 				b.Name, newest.To.UTC().Format(time.RFC3339), newest.ToRevision, p.Founder.Name))
 		}
 	}

@@ -92,7 +92,7 @@ func TestPlanOfTheLatestStateAfterARestore(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if (p.Order.Restore == nil) != c.isBlocked || strings.Contains(p.Blocked, "replace --to-latest with --snapshot "+safety) != c.isBlocked {
+		if (p.Order.Restore == nil) != c.isBlocked || strings.Contains(p.Blocked, "replace --latest with --snapshot "+safety) != c.isBlocked {
 			t.Errorf("%s: got %+v", name, p)
 		}
 	}

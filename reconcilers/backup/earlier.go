@@ -9,6 +9,7 @@ import (
 )
 
 // restoreCommand returns a command for a predecessor's last state, which changes no cluster.
+// Programs read it from the status, so the target's flags keep their earlier spelling.
 func restoreCommand(b v1alpha1.Backup, s changes.LastState) string {
 	if kindOf(b) == externalKind {
 		return shell.Command("quorate", "backup", "save", externalKind+"/"+b.GetName(), "-n", b.GetNamespace(), "--snapshot", s.Base.Name,

@@ -102,7 +102,7 @@ func describeVersions(b *v1alpha1.EtcdBackup, dispute time.Time, saved []backup.
 
 // describeDiff compares at the last revision that both snapshots have, so that the writes between them do not count.
 func describeDiff(b *v1alpha1.EtcdBackup, from, to snapshot.Meta) string {
-	args := []string{"quorate", "backup", "diff", b.Name, from.Name, to.Name, "-n", b.Namespace}
+	args := []string{"quorate", "backup", "diff", b.Name, "--snapshot", from.Name, "--to-snapshot", to.Name, "-n", b.Namespace}
 	common := min(from.Revision, to.Revision)
 	if common < max(from.OldestRevision, to.OldestRevision) {
 		return fmt.Sprintf("To list the keys that differ or were written between the snapshots, run %q.", shell.Command(args...))

@@ -74,7 +74,8 @@ func TestEachVersionIsSavedOncePerDispute(t *testing.T) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
 		listed := w.get().Status.Snapshots
 		want := fmt.Sprintf(`Snapshot %[1]s of EtcdBackup nightly has the data of cp-1. Snapshot %[2]s of EtcdBackup nightly has the data of cp-2. `+
-			`To list the keys that differ, run "quorate backup diff nightly %[1]s %[2]s -n default --revision 101 --to-revision 101".`, listed[1].Name, listed[0].Name)
+			`To list the keys that differ, run "quorate backup diff nightly --snapshot %[1]s --to-snapshot %[2]s `+
+			`-n default --revision 101 --to-revision 101".`, listed[1].Name, listed[0].Name)
 		if got := w.versionsSaved(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -142,7 +143,9 @@ func TestRenewedDisputeNamesTheLostVersion(t *testing.T) {
 func TestDiffWithoutACommonRevision(t *testing.T) {
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}
 	got := describeDiff(b, snapshot.Meta{Name: "a", OldestRevision: 1, Revision: 10}, snapshot.Meta{Name: "b", OldestRevision: 11, Revision: 20})
-	if want := `To list the keys that differ or were written between the snapshots, run "quorate backup diff hourly a b -n shop".`; got != want {
+	want := `To list the keys that differ or were written between the snapshots, ` +
+		`run "quorate backup diff hourly --snapshot a --to-snapshot b -n shop".`
+	if got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -94,7 +94,8 @@ func (r *runner) logOtherCommands(catalog *backup.Catalog) {
 				"newest", e.Name, "flags", e.Writer.Policy, "window", time.Duration(e.Writer.WindowSeconds)*time.Second)
 		case !e.IsWrittenBy(r.config.Writer) && r.isNews(e.EtcdUID, "kept"):
 			r.log.Warn("The history of another machine, or of other endpoints, is not pruned. If these change for one etcd, pass a fixed --writer. "+
-				"To delete the history, run quorate backup delete "+e.Name+" --history with the same --store and --identity.", "writer", e.Writer.ID)
+				"To delete the history, run quorate backup delete --snapshot "+e.Name+" --history with the same --store and --identity.",
+				"writer", e.Writer.ID)
 		}
 	}
 }

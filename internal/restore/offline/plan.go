@@ -24,7 +24,7 @@ import (
 // planNew looks at the nodes as they are before anything is begun.
 func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	if r.Snapshot == "" && r.Target == nil || len(r.Endpoints) == 0 {
-		return nil, fmt.Errorf("%w: the object store has no restore marker. To start a restore, specify --to-latest, "+
+		return nil, fmt.Errorf("%w: the object store has no restore marker. To start a restore, specify --latest, "+
 			"another target or --snapshot, and the Talos API address of each control plane node with --node-endpoint", ErrIncomplete)
 	}
 	facts, services := r.gather(ctx)

@@ -131,8 +131,8 @@ func TestRefused(t *testing.T) {
 		is     error
 		want   string
 	}{
-		{"no snapshot", func(r *Recovery) { r.Snapshot = "" }, ErrIncomplete, "there is no restore to resume: the object store has no restore marker. To start a restore, specify --to-latest, another target or --snapshot, and the Talos API address of each control plane node with --node-endpoint"},
-		{"no nodes", func(r *Recovery) { r.Endpoints = nil }, ErrIncomplete, "there is no restore to resume: the object store has no restore marker. To start a restore, specify --to-latest, another target or --snapshot, and the Talos API address of each control plane node with --node-endpoint"},
+		{"no snapshot", func(r *Recovery) { r.Snapshot = "" }, ErrIncomplete, "there is no restore to resume: the object store has no restore marker. To start a restore, specify --latest, another target or --snapshot, and the Talos API address of each control plane node with --node-endpoint"},
+		{"no nodes", func(r *Recovery) { r.Endpoints = nil }, ErrIncomplete, "there is no restore to resume: the object store has no restore marker. To start a restore, specify --latest, another target or --snapshot, and the Talos API address of each control plane node with --node-endpoint"},
 		{"not whole", func(r *Recovery) { r.Snapshot = "etcd-20300101T000000Z.snapshot.age" }, ErrBlocked, "the restore cannot start: the object store has no complete snapshot named etcd-20300101T000000Z.snapshot.age"},
 		{"a CA", func(r *Recovery) { r.Authorities.Etcd = "sha256:e2" }, ErrBlocked, ""},
 		{"a newer Quorate", func(r *Recovery) { r.Quorate = "v0.9.0" }, ErrBlocked, "the restore cannot start: The snapshot was taken by Quorate v1.0.0 and may contain objects that this version (v0.9.0) does not understand. Upgrade Quorate first."},

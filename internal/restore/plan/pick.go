@@ -51,7 +51,7 @@ func pickCluster(ctx context.Context, kube client.Reader, namespace, name string
 	for _, c := range list.Items {
 		names = append(names, c.Name)
 	}
-	if err := only(names, "TalosCluster", "in namespace "+namespace, "--cluster"); err != nil {
+	if err := only(names, "TalosCluster", "in namespace "+namespace, "quorate restore talos NAME"); err != nil {
 		return nil, err
 	}
 	return &list.Items[0], nil
@@ -119,7 +119,7 @@ func named[O client.Object](ctx context.Context, kube client.Reader, namespace, 
 	return into, nil
 }
 
-func only(names []string, kind, where, flag string) error {
+func only(names []string, kind, where, selector string) error {
 	switch len(names) {
 	case 1:
 		return nil
@@ -127,7 +127,7 @@ func only(names []string, kind, where, flag string) error {
 		return choicef("no %s found %s", kind, where)
 	}
 	slices.Sort(names)
-	return choicef("found more than one %s %s: %s; select one with %s", kind, where, strings.Join(names, ", "), flag)
+	return choicef("found more than one %s %s: %s; select one with %s", kind, where, strings.Join(names, ", "), selector)
 }
 
 // managerLabels are those of the manager's Deployment.
@@ -180,7 +180,7 @@ func NewerChanges(b v1alpha1.Backup, s v1alpha1.Snapshot) string {
 	if !isRecorded || s.OfEarlierEtcd || s.Concurrent || newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
 		return ""
 	}
-	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, restore to the latest state or to a time (on the command line, --to-latest or --to-time).", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)
+	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, restore to the latest state or to a time (on the command line, --latest or --time).", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)
 }
 
 // ConcurrentHistory returns a warning if a backup lists snapshots of another cluster that ran at the same time.

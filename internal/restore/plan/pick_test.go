@@ -23,7 +23,7 @@ func TestChoice(t *testing.T) {
 		want    string
 	}{
 		{"no cluster", Request{}, nil, open + "no TalosCluster found in namespace default; select another namespace with -n"},
-		{"two clusters", Request{}, append(world(), cluster), open + "found more than one TalosCluster in namespace default: pier, prod; select one with --cluster"},
+		{"two clusters", Request{}, append(world(), cluster), open + "found more than one TalosCluster in namespace default: pier, prod; select one with quorate restore talos NAME"},
 		{"another cluster", Request{Cluster: "quay"}, world(), open + "TalosCluster quay not found in namespace default"},
 		{"no backup", Request{Cluster: "pier"}, append(world(), cluster), open + "no TalosEtcdBackup found for cluster pier"},
 		{"two backups", Request{}, append(world(), empty), open + "found more than one TalosEtcdBackup for cluster prod: empty, nightly; select one with --backup"},

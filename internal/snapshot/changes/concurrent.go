@@ -244,14 +244,14 @@ type Alternative struct {
 type ConcurrentError struct{ Alternatives []Alternative }
 
 func (e *ConcurrentError) Error() string {
-	return ErrTarget.Error() + ": " + e.Explain("--to-revision") + ". In a manifest, these are target.baseSnapshot and target.revision"
+	return ErrTarget.Error() + ": " + e.Explain() + ". In a manifest, these are target.baseSnapshot and target.revision"
 }
 
-// Explain names each history's flags, for a command with this flag for a revision.
-func (e *ConcurrentError) Explain(revisionFlag string) string {
+// Explain names each history's flags.
+func (e *ConcurrentError) Explain() string {
 	text := "several clusters of this name ran at the same time, such as an original and its restored copy"
 	for _, a := range e.Alternatives {
-		flags := fmt.Sprintf("--snapshot %s %s %d", a.Snapshot, revisionFlag, a.Revision)
+		flags := fmt.Sprintf("--snapshot %s --revision %d", a.Snapshot, a.Revision)
 		switch {
 		case a.Snapshot == "":
 			text += fmt.Sprintf(". The history %s has no snapshot", a.Period)

@@ -97,8 +97,8 @@ func TestTargetsBesideACopy(t *testing.T) {
 			gives(toTime(45), "does not have the target")
 
 			w.Attribution = Attribution{}
-			gives(toLatest, nameAt(10)[0]+" --to-revision 40")
-			gives(toTime(30), nameAt(10)[0]+" --to-revision 30")
+			gives(toLatest, nameAt(10)[0]+" --revision 40")
+			gives(toTime(30), nameAt(10)[0]+" --revision 30")
 			gives(toTime(15), "r15=10+1")
 			gives(toRevision(30), "r30=10+1")
 			gives(from(10, toLatest), "r40=10+1")

@@ -139,7 +139,7 @@ func TestRangesAndTargets(t *testing.T) {
 			w.write(at(60), func(*Writer) {})
 		}, "50-60 r1000-1000, 10-40 r10-40", "", []ask{{toLatest, "r1000=50+0"}, {from(10, toLatest), "r40=10+3"}, {toRevision(15), "r15=10+1"}}},
 		{"a safety snapshot", func(w *world) { w.describe(10); w.describe(20, beforeRestore) }, "", "", []ask{
-			{toLatest, "from before restore rewind"}, {toLatest, "replace --to-latest with --snapshot " + snapshot.SnapshotName(at(20))},
+			{toLatest, "from before restore rewind"}, {toLatest, "replace --latest with --snapshot " + snapshot.SnapshotName(at(20))},
 			{from(20, toLatest), "r20=20+0"}, {toRevision(20), "r20=20+0"},
 		}},
 		{"a safety snapshot at the end of the recording", func(w *world) { usual(w); w.describe(40, beforeRestore) }, "10-40 r10-40", "", []ask{

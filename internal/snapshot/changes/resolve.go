@@ -373,6 +373,6 @@ func SafetyRefusal(name, undoOf string) string {
 		restore = "restore " + undoOf
 	}
 	return fmt.Sprintf("the latest state is safety snapshot %[1]s, which has the data from before %[2]s and may undo it. "+
-		"To use that data, name the snapshot instead: replace --to-latest with --snapshot %[1]s, or in a manifest, target with snapshot: %[1]s. "+
+		"To use that data, name the snapshot instead: replace --latest with --snapshot %[1]s, or in a manifest, target with snapshot: %[1]s. "+
 		"Otherwise, name another snapshot from quorate backup list", name, restore)
 }

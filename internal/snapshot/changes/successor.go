@@ -67,7 +67,7 @@ type SuccessorError struct {
 func (e *SuccessorError) Error() string {
 	earlier := e.EarlierSnapshot
 	if e.sharesSource {
-		earlier += fmt.Sprintf(" with --to-revision %d (target.revision) instead of latest", e.EarlierRevision)
+		earlier += fmt.Sprintf(" with --revision %d (target.revision) instead of latest", e.EarlierRevision)
 	}
 	return fmt.Sprintf("the newest state, at revision %d, is of a cluster that did not start with the data of its predecessor, which reached revision %d. "+
 		"Name a snapshot with --snapshot, or in a manifest with target.baseSnapshot: %s for the predecessor's data, or %s for the newest state",

@@ -81,7 +81,7 @@ func (v *vault) restoreAndUndo(prefix string) {
 	last, latest := p.contents()
 	v.awaitRecorded(last, moment)
 
-	p.quorate(restoreLine+" --to-time "+moment.Format(time.RFC3339), 0, fmt.Sprintf("Restored the data of revision %d (", revision))
+	p.quorate(restoreLine+" --time "+moment.Format(time.RFC3339), 0, fmt.Sprintf("Restored the data of revision %d (", revision))
 	p.settled(1)
 	p.wantContents(before, last)
 

@@ -57,7 +57,7 @@ func TestRestoreToARevision(t *testing.T) {
 	last, _ := p.contents()
 
 	old := p.oneLineage(3)
-	p.quorate(fmt.Sprintf("%s --to-revision %d", restoreLine, last+1), 1, fmt.Sprint("No backup can restore revision ", last+1))
+	p.quorate(fmt.Sprintf("%s --revision %d", restoreLine, last+1), 1, fmt.Sprint("No backup can restore revision ", last+1))
 	op, err := p.order(&v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "yearly"}, Target: &v1alpha1.RestoreTarget{Revision: last + 1}})
 	must(t, err)
 	p.quorate("operation watch etcdoperation/"+op.Name, 1, fmt.Sprint("snapshots hold revisions 1 to ", last), "data was not replaced")
@@ -65,7 +65,7 @@ func TestRestoreToARevision(t *testing.T) {
 		t.Fatal("a refused target has replaced the cluster, or stopped the writes for a safety snapshot")
 	}
 
-	p.quorate(fmt.Sprintf("%s --to-revision %d", restoreLine, revision), 0, fmt.Sprintf("Restored the data of revision %d.", revision))
+	p.quorate(fmt.Sprintf("%s --revision %d", restoreLine, revision), 0, fmt.Sprintf("Restored the data of revision %d.", revision))
 	p.oneLineage(3)
 	p.wantContents(before, last)
 	p.quorate("operation list", 0, fmt.Sprintf("Target: revision %d.", revision))
@@ -107,16 +107,16 @@ func TestRestoreToATime(t *testing.T) {
 	v.awaitRecorded(last, moment)
 
 	p.quorate("restore etcd main --plan", 0, "has recorded newer changes")
-	p.quorate(restoreLine+" --to-time 2020-01-02T15:04:05Z", 1, "No backup can restore the state at 2020-01-02T15:04:05Z")
+	p.quorate(restoreLine+" --time 2020-01-02T15:04:05Z", 1, "No backup can restore the state at 2020-01-02T15:04:05Z")
 
 	p.destroy(0)
 	p.surveyed("Empty")
-	p.quorate(restoreLine+" --to-latest --without-undo", 0, fmt.Sprintf("Restored the data of revision %d (", last))
+	p.quorate(restoreLine+" --latest --without-undo", 0, fmt.Sprintf("Restored the data of revision %d (", last))
 	p.settled(1)
 	p.wantContents(latest, last)
 
 	last, _ = p.contents()
-	p.quorate(restoreLine+" --to-time "+moment.Format(time.RFC3339), 0, fmt.Sprintf("Restored the data of revision %d (%s).", revision, moment.Format(time.RFC3339)))
+	p.quorate(restoreLine+" --time "+moment.Format(time.RFC3339), 0, fmt.Sprintf("Restored the data of revision %d (%s).", revision, moment.Format(time.RFC3339)))
 	p.settled(1)
 	p.wantContents(before, last)
 

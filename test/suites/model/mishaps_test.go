@@ -81,7 +81,7 @@ func TestCommandKeepsItsHistoryBesideAnotherCluster(t *testing.T) {
 	out := h.runTimes(2, "--endpoints", urls[1])
 	h.mustKeep(first)
 	second := h.pathsOf("*.json")[2:]
-	warning := regexp.MustCompile(`quorate (backup delete \S+ --history).* writer=(\S+)`).FindStringSubmatch(out.stderr)
+	warning := regexp.MustCompile(`quorate (backup delete --snapshot \S+ --history).* writer=(\S+)`).FindStringSubmatch(out.stderr)
 	h.must(require(warning != nil, "no warning names the other history: %s", out.stderr))
 	h.must(errorOf(h.quorate("%s --plan --force", warning[1])))
 

@@ -124,7 +124,7 @@ func (h *history) rebuildBeforeBackup() bool {
 	h.recordedSince = time.Now()
 	h.applyBackup()
 	h.awaitRebuiltBackup()
-	if out, err := h.quorate("restore etcd %s --to-latest --plan", etcdName); err == nil || !out.says(predecessorRefusal) {
+	if out, err := h.quorate("restore etcd %s --latest --plan", etcdName); err == nil || !out.says(predecessorRefusal) {
 		h.fail(outdatedIsReported, "the latest state is not refused: %s%s", out.stdout, out.stderr)
 	}
 	return true

@@ -16,7 +16,7 @@ const confirmed = "--override --yes --follow --confirm " + etcdName
 const predecessorRefusal = "the data of its predecessor"
 
 // advisedTarget finds the target in the command that a paused operation prints.
-var advisedTarget = regexp.MustCompile(`--snapshot etcd-\w+\.snapshot\.age( --to-revision \d+)?`)
+var advisedTarget = regexp.MustCompile(`--snapshot etcd-\w+\.snapshot\.age( --revision \d+)?`)
 
 func (h *history) restore(choose func() *target) bool {
 	h.awaitReady()
@@ -45,7 +45,7 @@ func (h *history) restore(choose func() *target) bool {
 
 // restoreTarget follows the advice of an operation that is paused because of authentication.
 func (h *history) restoreTarget(t *target, flags string) (output, error) {
-	out, err := h.runRestore(t.flags("--to-", "--snapshot=") + " " + flags)
+	out, err := h.runRestore(t.flags("--", "--snapshot=") + " " + flags)
 	if err != nil && out.says("would disable authentication") && h.timeline.current().wasEverClosed() {
 		h.note("paused, because the plan did not know of the authentication")
 		_, advice, _ := strings.Cut(out.stderr, "would disable authentication")

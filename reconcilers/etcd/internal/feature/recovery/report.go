@@ -130,11 +130,11 @@ func restoreFlags(choice *v1alpha1.SnapshotChoice) []string {
 	}
 	switch {
 	case target.Latest:
-		flags = append(flags, "--to-latest")
+		flags = append(flags, "--latest")
 	case target.Time != nil:
-		flags = append(flags, "--to-time", target.Time.UTC().Format(time.RFC3339))
+		flags = append(flags, "--time", target.Time.UTC().Format(time.RFC3339))
 	case target.Revision > 0:
-		flags = append(flags, "--to-revision", strconv.FormatInt(target.Revision, 10))
+		flags = append(flags, "--revision", strconv.FormatInt(target.Revision, 10))
 	}
 	if choice.WithoutUndo {
 		flags = append(flags, "--without-undo")

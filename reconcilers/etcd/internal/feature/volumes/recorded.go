@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 )
 
+// Programs read status.recoveryCommand, so the target's flags keep their earlier spelling.
 const toLatest = "--to-latest"
 
 // findRecordedChanges reads the backups once no member is known to have its data, for the advice to restore one.
