@@ -39,7 +39,11 @@ type BoundPolicy struct {
 }
 
 // NewBoundPolicy compiles a policy. The options add functions to the CEL environment.
-func NewBoundPolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy, bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding, options ...celgo.EnvOption) (*BoundPolicy, error) {
+func NewBoundPolicy(
+	p *admissionregistrationv1.ValidatingAdmissionPolicy,
+	bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding,
+	options ...celgo.EnvOption,
+) (*BoundPolicy, error) {
 	if p.Spec.MatchConstraints == nil || len(p.Spec.MatchConstraints.ResourceRules) == 0 {
 		return nil, errors.New("spec.matchConstraints.resourceRules is required")
 	}
@@ -101,7 +105,11 @@ func (b *BoundPolicy) Judge(ctx context.Context, in PolicyInput) (_ Verdict, app
 // MatchPolicy reports whether the resource rules and selectors of a policy and its binding select a
 // request, and whether the binding then finds the parameters that it needs. It evaluates no
 // expression. An invalid selector matches, so that Judge reports it.
-func MatchPolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy, binding *admissionregistrationv1.ValidatingAdmissionPolicyBinding, in PolicyInput) (matches, hasParams bool) {
+func MatchPolicy(
+	p *admissionregistrationv1.ValidatingAdmissionPolicy,
+	binding *admissionregistrationv1.ValidatingAdmissionPolicyBinding,
+	in PolicyInput,
+) (matches, hasParams bool) {
 	constraints := &admissionregistrationv1.ValidatingAdmissionPolicy{}
 	constraints.Spec.MatchConstraints, constraints.Spec.ParamKind = p.Spec.MatchConstraints, p.Spec.ParamKind
 	run := &policyRun{BoundPolicy: bind(constraints, binding), in: in}

@@ -53,7 +53,8 @@ func (c *crdCheck) cost(schema *apiextensions.JSONSchemaProps, v apiextensions.V
 	if missing := unbounded(schema, "self", words.FindAllString(v.Rule+" "+v.MessageExpression, -1)); len(missing) > 0 {
 		way = "set these limits in the CRD: " + strings.Join(missing, ", ")
 	}
-	c.problems = append(c.problems, &costError{idIn(v.Message), fmt.Sprintf("%s: estimated cost of its %s is %d, limit is %d (exceeded by a factor of %.3g in Kubernetes 1.%d); simplify it, or %s",
+	c.problems = append(c.problems, &costError{idIn(v.Message), fmt.Sprintf(
+		"%s: estimated cost of its %s is %d, limit is %d (exceeded by a factor of %.3g in Kubernetes 1.%d); simplify it, or %s",
 		named(v), what, cost, validation.StaticEstimatedCostLimit, float64(cost)/validation.StaticEstimatedCostLimit, slices.Max(SupportedMinors), way)})
 }
 

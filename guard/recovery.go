@@ -136,7 +136,8 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 	case s.ClusterID == "":
 		return "The Etcd has never formed a cluster. To start from a backup, create the Etcd with target: {latest: true} in spec.etcd.restoreFrom."
 	case order.ClusterID != "" && order.ClusterID != s.ClusterID:
-		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. The operation may have run already.", order.ClusterID, s.ClusterID)
+		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. "+
+			"The operation may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
 	case stranger >= 0:

@@ -54,7 +54,8 @@ const noticeWithin = 15 * time.Second
 func SnapshotFailure(b *v1alpha1.EtcdBackup, waited, deadline time.Duration) string {
 	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
 	switch {
-	case waited >= noticeWithin && !IsTakingSnapshot(b) && ready != nil && ready.Status == metav1.ConditionFalse && ready.Reason != v1alpha1.ReasonNoSnapshot && ready.Reason != v1alpha1.ReasonNotRecording:
+	case waited >= noticeWithin && !IsTakingSnapshot(b) && ready != nil && ready.Status == metav1.ConditionFalse &&
+		ready.Reason != v1alpha1.ReasonNoSnapshot && ready.Reason != v1alpha1.ReasonNotRecording:
 		return fmt.Sprintf("EtcdBackup %s is not ready: %s", b.Name, ready.Message)
 	case waited >= deadline && !IsTakingSnapshot(b): // The backup gives up by itself if it makes no progress.
 		return fmt.Sprintf("EtcdBackup %s has not produced a verified snapshot within %s.", b.Name, deadline)

@@ -96,7 +96,9 @@ func (r *runner) warnOfNoEffect(l *library, m manifest) {
 		rule := manifest{m.file, node}
 		for j, resource := range rule.field("resources").Content {
 			if name, _, _ := strings.Cut(resource.Value, "/"); l.matchesNothing(rule.values("apiGroups"), rule.values("apiVersions"), name) {
-				r.warn(m.source().position(resource), fmt.Sprintf("spec.%s.resourceRules[%d].resources[%d]: %q matches nothing in these API groups and versions; a resource is a plural in lowercase, such as deployments", match, i, j, name))
+				r.warn(m.source().position(resource),
+					fmt.Sprintf("spec.%s.resourceRules[%d].resources[%d]: %q matches nothing in these API groups and versions; "+
+						"a resource is a plural in lowercase, such as deployments", match, i, j, name))
 			}
 		}
 	}

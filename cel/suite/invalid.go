@@ -41,7 +41,8 @@ func judgeInvalid(ctx context.Context, name string, t *trial) CaseResult {
 		}
 	}
 	if want := t.c.Expect.Common; !slices.ContainsFunc(said, want.accepts) {
-		layer.Failures = []string{fmt.Sprintf("the verdict differs\nwant: %s\ngot:  %s", want.describeWithMessage(), cmp.Or(strings.Join(said, "\n      "), "the schema accepts the object"))}
+		layer.Failures = []string{fmt.Sprintf("the verdict differs\nwant: %s\ngot:  %s",
+			want.describeWithMessage(), cmp.Or(strings.Join(said, "\n      "), "the schema accepts the object"))}
 	}
 	return CaseResult{Rule: name, Name: t.c.Name, At: t.c.At, Layers: []LayerResult{layer}, Passed: len(layer.Failures) == 0}
 }

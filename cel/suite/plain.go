@@ -89,7 +89,8 @@ func (r *runner) runCases(ctx context.Context, name string, p plain, all []*Case
 		}
 		verdict, fired := p.judge(ctx, t)
 		layer := LayerResult{Layer: p.layer(), Verdict: verdict.Outcome}
-		layer.Failures = slices.Concat(comparePlain(expectedOf(c, p.layer()), verdict), compareWarnings(c.Warnings, verdict.Warnings), compareAnnotations(c.AuditAnnotations, verdict.AuditAnnotations))
+		layer.Failures = slices.Concat(comparePlain(expectedOf(c, p.layer()), verdict),
+			compareWarnings(c.Warnings, verdict.Warnings), compareAnnotations(c.AuditAnnotations, verdict.AuditAnnotations))
 		result := CaseResult{Rule: name, Name: c.Name, At: c.At, Layers: []LayerResult{layer}}
 		if failure := vacuity(c.Fires, fired); failure != "" {
 			result.Failures = []string{failure}

@@ -53,7 +53,8 @@ func (*plainCRD) layer() cel.Layer { return cel.LayerCRD }
 func (p *plainCRD) prepare(c *Case) (*trial, error) {
 	for _, object := range []map[string]any{c.Old, c.New} {
 		if version := text(object["apiVersion"]); version != "" && version != p.of.apiVersion {
-			return nil, c.source.errorf(c.source.inObject([]string{"apiVersion"}, "new"), "apiVersion: this file tests %s; to test another version, set version at its top", p.of.apiVersion)
+			return nil, c.source.errorf(c.source.inObject([]string{"apiVersion"}, "new"),
+				"apiVersion: this file tests %s; to test another version, set version at its top", p.of.apiVersion)
 		}
 	}
 	t, err := p.folder.newTrial(p.of, c)

@@ -50,7 +50,9 @@ func (a *azure) classify(err error) error {
 	case code == "KeyBasedAuthenticationNotPermitted":
 		return explain(ErrDenied, "%s: the storage account does not allow access with a key", text)
 	case denied && a.key == nil:
-		return explain(ErrDenied, "%s: check that the workload identity has the roles Storage Blob Data Contributor and Storage Blob Delegator, and the storage account's firewall", text)
+		return explain(ErrDenied,
+			"%s: check that the workload identity has the roles Storage Blob Data Contributor and Storage Blob Delegator, "+
+				"and the storage account's firewall", text)
 	case denied:
 		return explain(ErrDenied, "%s: check the account's name and key, the storage account's firewall, and this machine's clock", text)
 	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:

@@ -47,7 +47,8 @@ var workloadCredentials sync.Map
 func (w workloadIdentity) credential() (azcore.TokenCredential, error) {
 	s := identitySettings{os.Getenv("AZURE_AUTHORITY_HOST"), os.Getenv("AZURE_TENANT_ID"), os.Getenv("AZURE_CLIENT_ID"), os.Getenv("AZURE_FEDERATED_TOKEN_FILE")}
 	if s.tenant == "" || s.client == "" || s.tokenFile == "" {
-		return nil, errors.New("the manager has no Azure workload identity; give its pod the label azure.workload.identity/use and its ServiceAccount the annotation azure.workload.identity/client-id")
+		return nil, errors.New("the manager has no Azure workload identity; " +
+			"give its pod the label azure.workload.identity/use and its ServiceAccount the annotation azure.workload.identity/client-id")
 	}
 	// The SDK would ask the instance metadata for the region, with a client of its own.
 	for _, name := range []string{"AZURE_REGIONAL_AUTHORITY_NAME", "MSAL_FORCE_REGION"} {

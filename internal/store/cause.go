@@ -9,9 +9,10 @@ import (
 
 // Causes of a request that got no response.
 const (
-	causeDNS         = "the host name cannot be resolved; check spec.objectStore.endpoint and the cluster's DNS"
-	causeTimeout     = "the request timed out; check that the store is running and that no firewall or NetworkPolicy blocks the manager"
-	causeConnection  = "the connection was refused, or closed without a valid response; check that the store is running and that spec.objectStore.endpoint has the right scheme and port"
+	causeDNS        = "the host name cannot be resolved; check spec.objectStore.endpoint and the cluster's DNS"
+	causeTimeout    = "the request timed out; check that the store is running and that no firewall or NetworkPolicy blocks the manager"
+	causeConnection = "the connection was refused, or closed without a valid response; " +
+		"check that the store is running and that spec.objectStore.endpoint has the right scheme and port"
 	causeCertificate = "the store's TLS certificate is not trusted; check that it is valid for this host, and add its CA to the credentials Secret as " + KeyCA
 )
 

@@ -31,7 +31,8 @@ var (
 const LinkValidity = 2 * time.Hour
 
 func (b *bucket) CheckLink(ctx context.Context, name string) error {
-	return checkLink(ctx, b, name, "check that the bucket's policy and any proxy allow presigned URLs, and that the credentials have s3:GetObject, s3:ListBucket and, with a KMS key, kms:Decrypt")
+	return checkLink(ctx, b, name, "check that the bucket's policy and any proxy allow presigned URLs, "+
+		"and that the credentials have s3:GetObject, s3:ListBucket and, with a KMS key, kms:Decrypt")
 }
 
 func (a *azure) CheckLink(ctx context.Context, name string) error {

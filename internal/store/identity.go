@@ -58,7 +58,9 @@ func Lends(list []string) (Lender, error) {
 }
 
 func notLent(b v1alpha1.Backup) error {
-	return fmt.Errorf("spec.objectStore.credentialsRef is not set, and the manager's --cloud-identity flag does not list this bucket and prefix for namespace %s; reference a Secret, or ask the administrator to extend the flag", b.GetNamespace())
+	return fmt.Errorf("spec.objectStore.credentialsRef is not set, "+
+		"and the manager's --cloud-identity flag does not list this bucket and prefix for namespace %s; "+
+		"reference a Secret, or ask the administrator to extend the flag", b.GetNamespace())
 }
 
 func parseLoan(entry string) (l loan, ok bool) {

@@ -66,7 +66,8 @@ func (c Config) judgeRefusal(ctx context.Context, err error) Finding {
 	switch {
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName && r.Verdict == why.Error:
 		return Finding{Failed, fmt.Sprintf("the API server failed to call the webhook: %s", r.Message),
-			"See the manager, webhook-endpoints and serving-certificate checks. To make a change while the webhook is down, delete the ValidatingWebhookConfiguration " + c.Names.Webhook + "."}
+			"See the manager, webhook-endpoints and serving-certificate checks. " +
+				"To make a change while the webhook is down, delete the ValidatingWebhookConfiguration " + c.Names.Webhook + "."}
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName && c.isOwnRule(ctx, r.Rule):
 		return Finding{State: OK, Seen: "the webhook responded to a dry-run request, which AdmissionRule " + r.Rule + " refuses"}
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName:

@@ -45,7 +45,8 @@ func judgeCoverage(entries []admissionregistrationv1.ValidatingWebhook, e Expect
 	}
 	if len(needless) > 0 {
 		findings = append(findings, Finding{Warning,
-			"the webhook is called for DELETE of " + strings.Join(needless, ", ") + " but has no rule for it, so namespaces with these resources cannot be deleted while the webhook is down", reinstall})
+			"the webhook is called for DELETE of " + strings.Join(needless, ", ") +
+				" but has no rule for it, so namespaces with these resources cannot be deleted while the webhook is down", reinstall})
 	}
 	return append(findings, judgeReach(entries, e.Group)...)
 }
@@ -60,7 +61,8 @@ func judgeReach(entries []admissionregistrationv1.ValidatingWebhook, group strin
 				continue
 			}
 			findings = append(findings, Finding{Failed,
-				fmt.Sprintf("%s is called for resources that are not Quorate's (API groups %q): changes to them would be refused while the webhook is down", e.Name, r.APIGroups), reinstall})
+				fmt.Sprintf("%s is called for resources that are not Quorate's (API groups %q): "+
+					"changes to them would be refused while the webhook is down", e.Name, r.APIGroups), reinstall})
 		}
 	}
 	return findings

@@ -76,7 +76,8 @@ func judgeReplicas(d *appsv1.Deployment) Finding {
 			fmt.Sprintf("Check the pods and their logs: %s.", shell.Command("kubectl", "-n", d.Namespace, "describe", "pods"))}
 	case asked < wantedReplicas:
 		return Finding{Warning, seen + "; with a single replica, the webhook is down whenever its Node is drained",
-			fmt.Sprintf("Run at least %d replicas: %s.", wantedReplicas, shell.Command("kubectl", "-n", d.Namespace, "scale", "deployment", d.Name, fmt.Sprintf("--replicas=%d", wantedReplicas)))}
+			fmt.Sprintf("Run at least %d replicas: %s.", wantedReplicas,
+				shell.Command("kubectl", "-n", d.Namespace, "scale", "deployment", d.Name, fmt.Sprintf("--replicas=%d", wantedReplicas)))}
 	case ready < asked:
 		return Finding{Warning, seen, fmt.Sprintf("Check the pods that are not ready: %s.", shell.Command("kubectl", "-n", d.Namespace, "get", "pods"))}
 	}

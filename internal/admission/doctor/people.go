@@ -50,7 +50,8 @@ func JudgePeople(r RBAC, n Names) []Finding {
 		for _, role := range r.ClusterRoles {
 			if slices.Contains(forNamespaces, role.Name) && slices.ContainsFunc(role.Rules, p.grantedBy) {
 				findings = append(findings, Finding{Failed, fmt.Sprintf("anyone with the ClusterRole %s in a namespace may %s from that namespace", role.Name, p.What),
-					"Remove the label rbac.authorization.k8s.io/aggregate-to-" + role.Name + " from the ClusterRole that grants this permission, and bind that ClusterRole only to the users who need it."})
+					"Remove the label rbac.authorization.k8s.io/aggregate-to-" + role.Name +
+						" from the ClusterRole that grants this permission, and bind that ClusterRole only to the users who need it."})
 			}
 		}
 		names := r.holders(p, n)

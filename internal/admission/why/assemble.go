@@ -78,7 +78,8 @@ func passedServer(layer Layer, computed []Row) Row {
 	row := Row{Layer: layer, Verdict: Allow, Source: FromServer}
 	for _, c := range computed {
 		if c.Verdict == Deny || c.Verdict == Error {
-			row.Message = fmt.Sprintf("allowed, although rule %s of this Quorate version refuses it: %s Run quorate doctor to check that the layer is installed.", c.Rule, c.Message)
+			row.Message = fmt.Sprintf("allowed, although rule %s of this Quorate version refuses it: %s "+
+				"Run quorate doctor to check that the layer is installed.", c.Rule, c.Message)
 			break
 		}
 	}

@@ -26,7 +26,8 @@ func (c *Config) Identify(name string) (Identity, error) {
 	id := Identity{name, ordinal, named(c.PeerURLs, name), named(c.ClientURLs, name)}
 	for i, f := range c.Cluster.Founders {
 		if f.Name == name && !sameSet(f.PeerURLs, id.PeerURLs) {
-			return Identity{}, fmt.Errorf("%w: cluster.founders[%d].peerURLs are %v, but peerURLs are %v for %s: etcd requires them to match", ErrConfig, i, f.PeerURLs, id.PeerURLs, name)
+			return Identity{}, fmt.Errorf("%w: cluster.founders[%d].peerURLs are %v, but peerURLs are %v for %s: "+
+				"etcd requires them to match", ErrConfig, i, f.PeerURLs, id.PeerURLs, name)
 		}
 	}
 	return id, nil

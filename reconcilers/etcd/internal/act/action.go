@@ -120,7 +120,8 @@ func (a *Action) TransferLeadershipTo(ctx context.Context, leader, to guard.Memb
 	view, out := a.actor.state.View, a.actor.out
 	if err := a.callEtcd(ctx, view.ClientURLs[leader.ID], func(conn Conn) error { return conn.MoveLeader(ctx, to.ID) }); err != nil {
 		out.Log.Info("cannot move leadership", "why", err.Error())
-		out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s.", leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
+		out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s.",
+			leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
 		return
 	}
 	out.Inform(v1alpha1.EventLeaderMoved, fmt.Sprintf("Leadership moved from %s to %s.", leader.Label(), to.Label()))

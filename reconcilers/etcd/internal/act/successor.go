@@ -182,7 +182,8 @@ func (a *Actor) check(action, template string, run func() error) *Obstacle {
 		}
 		last.at, last.cause = s.Clock.Now(), diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))
 	}
-	a.checked[key] = &Obstacle{Cause: last.cause, Text: fmt.Sprintf("Waiting to %s, because a new pod might not start: %s Quorate continues once that is fixed. To continue without this check, run: %s",
+	a.checked[key] = &Obstacle{Cause: last.cause, Text: fmt.Sprintf("Waiting to %s, because a new pod might not start: %s "+
+		"Quorate continues once that is fixed. To continue without this check, run: %s",
 		action, last.cause, s.WaiveCommand())}
 	return a.checked[key]
 }

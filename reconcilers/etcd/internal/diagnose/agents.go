@@ -44,9 +44,12 @@ func agentWait(s *state.Observed, pod *corev1.Pod) Problem {
 	}
 	p := Problem{Text: "the agent is waiting: " + WithoutIDs(report.Waiting)}
 	if report.PeerUnreachable && s.JoiningSource() != nil {
-		p.Remedy = "The pods must be able to connect to the peer URL of every voter. Open that port to them, or give the member a URL that they can reach with etcdctl member update"
+		p.Remedy = "The pods must be able to connect to the peer URL of every voter. " +
+			"Open that port to them, or give the member a URL that they can reach with etcdctl member update"
 		if s.Names.HasAdditionalPeerURLs() {
-			p.Remedy = "The pods must reach every voter, and have the same peer CA. A source Etcd needs spec.etcd.additionalAdvertisePeerURLs too, and any other source must accept the pods' source addresses"
+			p.Remedy = "The pods must reach every voter, and have the same peer CA. " +
+				"A source Etcd needs spec.etcd.additionalAdvertisePeerURLs too, " +
+				"and any other source must accept the pods' source addresses"
 		}
 	}
 	return p
@@ -95,8 +98,8 @@ func Voters(s *state.Observed) (reason, message string) {
 	}
 	if len(wrong) > 0 {
 		first, _ := s.Names.Ordinal(wrong[0])
-		return v1alpha1.ReasonWrongVoters, Sentences("The Raft snapshot of "+strings.Join(wrong, " and of ")+" has the wrong voters, so the cluster may lose its quorum too early, "+
-			"or acknowledge a write that too few members have", votersRemedy(s, first))
+		return v1alpha1.ReasonWrongVoters, Sentences("The Raft snapshot of "+strings.Join(wrong, " and of ")+" has the wrong voters, "+
+			"so the cluster may lose its quorum too early, or acknowledge a write that too few members have", votersRemedy(s, first))
 	}
 	for i := range s.SetReplicas() {
 		if pod := s.Pod(i); pod != nil && correctionFailure(pod) != "" {

@@ -104,7 +104,8 @@ func memoryRemedy(s *state.Observed, pod *corev1.Pod, container string) string {
 	switch {
 	case container == render.EtcdContainer:
 		field, wanted, step = "resources", podSettings(s).Resources, 1<<30
-		hint = ". etcd keeps its Raft log in memory, so large values need more memory. Once the members run, also lower snapshot-count in spec.etcd.options, which is " + snapshotCount(s)
+		hint = ". etcd keeps its Raft log in memory, so large values need more memory. " +
+			"Once the members run, also lower snapshot-count in spec.etcd.options, which is " + snapshotCount(s)
 	case !render.IsMemberContainer(container):
 		return "Raise the memory limit of container " + container + ", which Quorate has not added to the pod"
 	}
@@ -112,7 +113,8 @@ func memoryRemedy(s *state.Observed, pod *corev1.Pod, container string) string {
 	limit := has.Limits.Memory()
 	switch {
 	case limit.IsZero():
-		return fmt.Sprintf("The container has no memory limit, so its node ran out of memory. Raise spec.pod.%s.requests.memory, which is %s%s", field, describeAmount(has.Requests.Memory()), hint)
+		return fmt.Sprintf("The container has no memory limit, so its node ran out of memory. "+
+			"Raise spec.pod.%s.requests.memory, which is %s%s", field, describeAmount(has.Requests.Memory()), hint)
 	case wanted != nil && wanted.Limits != nil && wanted.Limits.Memory != nil && wanted.Limits.Memory.Cmp(*limit) > 0:
 		return fmt.Sprintf("The limit was %s, and the rolling update raises it to %s", limit, wanted.Limits.Memory)
 	}

@@ -157,7 +157,8 @@ func crashRemedy(s *state.Observed, pod *corev1.Pod, c corev1.ContainerStatus) s
 	case isVolumeFull(c):
 		return fullVolumeRemedy
 	case exit.ExitCode == 0 && s.View == nil && s.IsShared() && !s.HasSource():
-		return "etcd exits with code 0 if its member was removed. If the migration has removed all members, the reason of condition Ready soon becomes " + v1alpha1.ReasonDecommissioned
+		return "etcd exits with code 0 if its member was removed. " +
+			"If the migration has removed all members, the reason of condition Ready soon becomes " + v1alpha1.ReasonDecommissioned
 	case MayBeDamaged(pod) && s.HasFormed() && s.View == nil && s.Etcd.Status.RecoveryCommand == "":
 		return logs + ". " + lostDataRemedy
 	}
@@ -182,7 +183,8 @@ func agentRemedy(s *state.Observed, cause agent.Cause) string {
 		}
 		return lostDataRemedy
 	case agent.CauseOtherCluster, agent.CauseCopiedVolume, agent.CauseCheckFailed:
-		return "The volume may hold the only copy of some data. If you do not need the data, annotate the pod and its PVC with " + v1alpha1.AnnotationSkipProtection + "=true, and delete both"
+		return "The volume may hold the only copy of some data. If you do not need the data, annotate the pod and its PVC with " +
+			v1alpha1.AnnotationSkipProtection + "=true, and delete both"
 	case agent.CauseOldEntries:
 		return "Set spec.etcd.version or spec.etcd.image back to the previous version, so that the member can start"
 	case agent.CauseVolumeNotWritable:

@@ -67,11 +67,15 @@ func AccessDenied(s *state.Observed) string {
 	switch auth := s.Names.Settings().Auth; {
 	case auth == nil:
 	case slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return render.HasOtherTokenKey(&pod, s.TokenKeyHash) }):
-		return "etcd rejects Quorate, because the members have an earlier token key. Quorate restarts them one at a time while all pods are ready, or once the password that root has now is in the Secret of rootPasswordSecretRef."
+		return "etcd rejects Quorate, because the members have an earlier token key. " +
+			"Quorate restarts them one at a time while all pods are ready, " +
+			"or once the password that root has now is in the Secret of rootPasswordSecretRef."
 	case auth.RootPasswordSecretRef.Name == "":
-		return "etcd rejects Quorate's tokens. If the members have not restarted with spec.etcd.auth yet, set spec.etcd.auth.rootPasswordSecretRef to a Secret with the password that root has now."
+		return "etcd rejects Quorate's tokens. If the members have not restarted with spec.etcd.auth yet, " +
+			"set spec.etcd.auth.rootPasswordSecretRef to a Secret with the password that root has now."
 	default:
-		return fmt.Sprintf("etcd rejects the root password in Secret %s. Store the password that root has now under the key %s.", auth.RootPasswordSecretRef.Name, v1alpha1.KeyRootPassword)
+		return fmt.Sprintf("etcd rejects the root password in Secret %s. Store the password that root has now under the key %s.",
+			auth.RootPasswordSecretRef.Name, v1alpha1.KeyRootPassword)
 	}
 	return "etcd's authentication is enabled, and it denies Quorate access. Set spec.etcd.auth.rootPasswordSecretRef, or set spec.etcd.clientTLS " +
 		"with a client certificate whose common name is an etcd user with the role root."
@@ -133,7 +137,9 @@ func whyRunningMembersFail(s *state.Observed, c voterCount) string {
 	case errors.Is(err, etcdclient.ErrUnreached):
 		return fmt.Sprintf("The manager cannot connect to the members. Check that their nodes are up and that no NetworkPolicy blocks port %d.", cmp.Or(settings.ClientPort, 2379))
 	case cause == dial.Timeout || failure == "no leader":
-		return fmt.Sprintf("The members most likely cannot reach each other. Check that their nodes are up and that no NetworkPolicy blocks port %d, then check the logs of container etcd.", cmp.Or(settings.PeerPort, 2380))
+		return fmt.Sprintf("The members most likely cannot reach each other. "+
+			"Check that their nodes are up and that no NetworkPolicy blocks port %d, then check the logs of container etcd.",
+			cmp.Or(settings.PeerPort, 2380))
 	}
 	return fmt.Sprintf("The request for the member list failed (%s). Check the logs of container etcd.", failure)
 }

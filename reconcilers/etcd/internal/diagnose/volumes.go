@@ -48,7 +48,8 @@ func TerminatingPVCs(s *state.Observed) string {
 	case s.Replicas() == 0:
 		next = fmt.Sprintf("To have these members replaced before the Etcd hibernates, set spec.replicas back to %d.", s.Recorded().Size())
 	case guard.CountOf(s.View.Members).Voters == 1 && !s.IsScalingOut():
-		next = "The only member cannot be replaced. Add members, and Quorate replaces it: " + shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, "--replicas=3")
+		next = "The only member cannot be replaced. Add members, and Quorate replaces it: " +
+			shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, "--replicas=3")
 	}
 	return fmt.Sprintf("These PVCs are Terminating, and are deleted when their pods stop: %s. Do not delete those pods. %s", strings.Join(names, ", "), next)
 }

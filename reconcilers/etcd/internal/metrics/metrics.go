@@ -60,15 +60,37 @@ var Discard, _ = New(prometheus.NewRegistry())
 func New(registry prometheus.Registerer) (*Metrics, error) {
 	of := []string{"namespace", "etcd"}
 	m := &Metrics{
-		members:  prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_members", Help: "Number of members by role: voter, learner or unstarted."}, append(of, "role")),
-		margin:   prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_quorum_margin", Help: "Number of healthy voters minus the quorum size. Negative if the quorum is lost."}, of),
-		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_refusals_total", Help: "Number of reconciles that refused a membership change, by error code."}, append(of, "code")),
+		members: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "quorate_etcd_members",
+			Help: "Number of members by role: voter, learner or unstarted.",
+		}, append(of, "role")),
+		margin: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "quorate_etcd_quorum_margin",
+			Help: "Number of healthy voters minus the quorum size. Negative if the quorum is lost.",
+		}, of),
+		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "quorate_etcd_refusals_total",
+			Help: "Number of reconciles that refused a membership change, by error code.",
+		}, append(of, "code")),
 		removals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_removals_total", Help: "Number of confirmed member removals."}, of),
-		waits:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_operation_waiting_seconds", Help: "Seconds since the current membership change last made progress. 0 if no change is in progress."}, of),
-		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "Duration of completed membership changes, in seconds.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
-		gauges:   map[string]*prometheus.GaugeVec{},
-		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "Number of finished EtcdOperations, by kind and phase."}, append(of, "kind", "phase")),
-		commands: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_recovery_info", Help: "Always 1, with status.recoveryCommand as a label. Absent while that field is empty."}, append(of, "command")),
+		waits: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "quorate_etcd_operation_waiting_seconds",
+			Help: "Seconds since the current membership change last made progress. 0 if no change is in progress.",
+		}, of),
+		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "quorate_etcd_operation_seconds",
+			Help:    "Duration of completed membership changes, in seconds.",
+			Buckets: prometheus.ExponentialBuckets(1, 2, 14),
+		}, []string{"type"}),
+		gauges: map[string]*prometheus.GaugeVec{},
+		restores: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "quorate_etcdoperations_total",
+			Help: "Number of finished EtcdOperations, by kind and phase.",
+		}, append(of, "kind", "phase")),
+		commands: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "quorate_etcd_recovery_info",
+			Help: "Always 1, with status.recoveryCommand as a label. Absent while that field is empty.",
+		}, append(of, "command")),
 	}
 	m.perEtcd = []vector{m.members, m.margin, m.refusals, m.removals, m.waits, m.restores, m.commands}
 	for name, help := range gaugeHelp {
@@ -175,7 +197,11 @@ func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
 		for _, member := range e.Status.Members {
 			unhealthy += number[!member.Healthy]
 		}
-		m.set(e, map[string]int64{"quorate": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate)], "unhealthy_members": unhealthy, "needs_recovery": number[ready.Reason == v1alpha1.ReasonVolumesLost]})
+		m.set(e, map[string]int64{
+			"quorate":           number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate)],
+			"unhealthy_members": unhealthy,
+			"needs_recovery":    number[ready.Reason == v1alpha1.ReasonVolumesLost],
+		})
 		m.set(e, map[string]int64{"volume_space_low": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionVolumeSpaceLow)]})
 		m.set(e, map[string]int64{"data_disputed": number[e.Status.Repair.DataDisputed], "data_overwritten": number[!e.Status.Repair.OverwrittenDispute.IsZero()]})
 	}

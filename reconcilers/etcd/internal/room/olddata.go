@@ -79,7 +79,8 @@ func (r *Reconciler) DeleteOldData(ctx context.Context) error {
 		case slices.Contains(desired.OldDataToDelete(r.State.Etcd), data.Name):
 			r.Out.Inform(v1alpha1.EventDeletingOldData, fmt.Sprintf("Deleting old data %s, as the annotation %s requests.", data.Name, v1alpha1.AnnotationDeleteOldData))
 		case r.confirmExpiry(ctx, data):
-			r.Out.Inform(v1alpha1.EventDeletingOldData, fmt.Sprintf("Deleting old data %s, which has expired. Safety snapshot %s has the same data.", data.Name, data.SafetySnapshot.Name))
+			r.Out.Inform(v1alpha1.EventDeletingOldData, fmt.Sprintf("Deleting old data %s, which has expired. "+
+				"Safety snapshot %s has the same data.", data.Name, data.SafetySnapshot.Name))
 		default:
 			continue
 		}

@@ -115,7 +115,8 @@ func (r *Reconciler) recordLowSpace(reports []agent.DiskReport) {
 	s := r.State
 	switch worst := worstGrowth(s, reports); {
 	case worst.missing() > 0:
-		text := fmt.Sprintf("The volume of %s has %d MiB free, and its database and WAL can still grow by %d MiB. A full volume stops the member without a NOSPACE alarm. To make room, %s.",
+		text := fmt.Sprintf("The volume of %s has %d MiB free, and its database and WAL can still grow by %d MiB. "+
+			"A full volume stops the member without a NOSPACE alarm. To make room, %s.",
 			worst.report.Name, worst.free>>20, worst.needed>>20, remedy(s, worst))
 		if !s.IsTrue(v1alpha1.ConditionVolumeSpaceLow) {
 			r.Out.Warn(v1alpha1.ConditionVolumeSpaceLow, text)

@@ -129,7 +129,8 @@ func (b *build) merge(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 		_, err = b.repository.Merge(ctx, parts, b.derivation.Now)
 	}
 	if errors.Is(err, store.ErrDenied) {
-		err = fmt.Errorf("snapshot %s is still stored in parts, and merging them needs credentials that can write to the bucket. With read-only credentials, wait until its EtcdBackup has merged them: %w", name, err)
+		err = fmt.Errorf("snapshot %s is still stored in parts, and merging them needs credentials that can write to the bucket. "+
+			"With read-only credentials, wait until its EtcdBackup has merged them: %w", name, err)
 	}
 	return &v1alpha1.ResolvedTarget{Snapshot: name}, err
 }

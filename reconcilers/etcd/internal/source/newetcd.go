@@ -32,7 +32,8 @@ func (b *build) resolveForNewEtcd(ctx context.Context) (changes.Point, error) {
 	_, isSuccessor := errors.AsType[*changes.SuccessorError](err)
 	switch {
 	case errors.Is(err, changes.ErrTarget) && b.mayBeRecordedSoon(ctx):
-		return p, InProgressError(fmt.Sprintf("Waiting for the recording to reach %s in the object store, which can be five minutes behind an idle cluster.", conditions.Time(b.target.Time.Time)))
+		return p, InProgressError(fmt.Sprintf("Waiting for the recording to reach %s in the object store, "+
+			"which can be five minutes behind an idle cluster.", conditions.Time(b.target.Time.Time)))
 	case err != nil && !isSuccessor:
 		return p, err
 	case p.MayOpen() && !e.hasAuth && b.target.BaseSnapshot == "":

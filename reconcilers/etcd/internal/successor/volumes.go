@@ -117,5 +117,6 @@ func describeMissingVolume(pvc *corev1.PersistentVolumeClaim, classExists bool) 
 	case name != "":
 		return fmt.Sprintf("StorageClass %s does not exist. Create it, or correct spec.storage.class", name)
 	}
-	return fmt.Sprintf("PVC %s would have no StorageClass, and no Available PersistentVolume without a class has at least %s. Add such a volume, or set spec.storage.class", pvc.Name, size)
+	return fmt.Sprintf("PVC %s would have no StorageClass, and no Available PersistentVolume without a class has at least %s. "+
+		"Add such a volume, or set spec.storage.class", pvc.Name, size)
 }

@@ -99,7 +99,8 @@ func (r *Reconciler) observeAuthentication(ctx context.Context) {
 		r.Out.Warn(v1alpha1.EventAuthentication, "etcd's authentication is no longer enabled, so any client that can connect can read and write every key.")
 	}
 	if enabled && !status.AuthenticationEnabled {
-		r.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("etcd's authentication is enabled without spec.etcd.auth, so the certificate in Secret %s gives no access to keys by itself. "+
+		r.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("etcd's authentication is enabled without spec.etcd.auth, "+
+			"so the certificate in Secret %s gives no access to keys by itself. "+
 			"If your applications have no other login, list them in spec.etcd.auth.users, and set spec.etcd.auth.rootPasswordSecretRef if root is to keep a password. "+
 			"To turn authentication off, set spec.etcd.auth.disabled.", s.Names.ClientsSecret()))
 	}
@@ -180,7 +181,8 @@ func (r *Reconciler) plan(ctx context.Context, etcd remote.Authenticator, is *cl
 	if !isJoined {
 		var clashes []string
 		if steps, clashes = planUsers(*is, s.Names.Users(), r.users); len(clashes) > 0 {
-			problem = "These users of spec.etcd.auth.users already exist in etcd, and Quorate has not created them: " + strings.Join(clashes, ", ") + ". Delete them with etcdctl, or choose other names."
+			problem = "These users of spec.etcd.auth.users already exist in etcd, and Quorate has not created them: " +
+				strings.Join(clashes, ", ") + ". Delete them with etcdctl, or choose other names."
 		}
 	} else if users := usersWithOtherCredentials(*is, r.users); len(users) > 0 && s.Names.HasAdditionalPeerURLs() {
 		problem = "These users have other credentials in the source, which stop working when the source members are removed: " + strings.Join(users, ", ") +

@@ -80,7 +80,8 @@ type trustCheck struct {
 func trustChecks(n render.Names, pod *corev1.PodSpec) (checks []trustCheck) {
 	server, client, peer := render.TLSSecretsOf(pod)
 	if newServer, newClient := render.ServerSecret(n), render.ClientSecret(n); n.ChangesIssuer("server", server, newServer) {
-		checks = append(checks, trustCheck{newServer, client, false, diagnose.ServerCertificate}, trustCheck{certificate: server, cas: newClient}, trustCheck{certificate: newServer, cas: newClient})
+		checks = append(checks, trustCheck{newServer, client, false, diagnose.ServerCertificate},
+			trustCheck{certificate: server, cas: newClient}, trustCheck{certificate: newServer, cas: newClient})
 		if n.Settings().ClientCertificates != v1alpha1.ClientCertificatesIgnored {
 			checks = append(checks, trustCheck{newClient, server, true, nil}, trustCheck{certificate: newClient, cas: newServer}, trustCheck{certificate: client, cas: newServer})
 		}
@@ -108,7 +109,9 @@ func (r *Reconciler) checkTrust(ctx context.Context, check trustCheck, pod *core
 	presented.RootCAs = verifier.RootCAs
 	chains, err := diagnose.Verify(r.State, presented, x509.ExtKeyUsageAny)
 	if err != nil {
-		return fmt.Sprintf("The certificate in Secret %s is not valid for the CAs of Secret %s. Issue the new certificates from the current CAs.", check.certificate.Name, check.cas.Name), nil //nolint:nilerr // The problem explains the error.
+		//nolint:nilerr // The problem explains the error.
+		return fmt.Sprintf("The certificate in Secret %s is not valid for the CAs of Secret %s. "+
+			"Issue the new certificates from the current CAs.", check.certificate.Name, check.cas.Name), nil
 	}
 	if check.byMember && !slices.ContainsFunc(chains, func(chain []*x509.Certificate) bool {
 		return strings.Contains(pod.Annotations[render.TrustAnnotation], observe.CAName(chain[len(chain)-1]))

@@ -180,7 +180,9 @@ func (r *Reconciler) ReportForeignVolumes(context.Context) error {
 		own = fmt.Sprintf("this Etcd has cluster %s", s.Etcd.Status.ClusterID)
 	}
 	r.Out.FailFirst(v1alpha1.ErrKeptVolumes, fmt.Sprintf(
-		"The existing PVCs hold data of cluster %s, but %s; Quorate leaves them unchanged. To adopt them, delete this Etcd, which keeps its PVCs, and recreate it with spec.storage.adoptClusterID: %s. If you do not need the data, delete the PVCs %s and their pods.",
+		"The existing PVCs hold data of cluster %s, but %s; Quorate leaves them unchanged. "+
+			"To adopt them, delete this Etcd, which keeps its PVCs, and recreate it with spec.storage.adoptClusterID: %s. "+
+			"If you do not need the data, delete the PVCs %s and their pods.",
 		strings.Join(clusters, " and "), own, clusters[0], strings.Join(pvcs, ", ")))
 	r.Out.AgainWithin(state.RequeueWaiting)
 	return nil

@@ -49,7 +49,8 @@ func (b *budget) reserve(ctx context.Context, bytes int64) error {
 }
 
 func (b *budget) errFull(needed int64) error {
-	return refuse("The database is too close to its quota: the next keys need %s, and only %s can be written without risking the NOSPACE alarm. Raise spec.etcd.quota, or delete other keys.",
+	return refuse("The database is too close to its quota: the next keys need %s, "+
+		"and only %s can be written without risking the NOSPACE alarm. Raise spec.etcd.quota, or delete other keys.",
 		format.Bytes(needed), format.Bytes(b.room))
 }
 

@@ -171,7 +171,8 @@ func (j *job) admit(ctx context.Context, started bool) (*v1alpha1.Etcd, error) {
 	}
 	for _, m := range e.Status.Members {
 		if release := guard.ReleaseOf(string(m.Version)); release.Known() && release.Compare(oldestRelease) < 0 {
-			return nil, refuse("Member %s runs etcd %s, whose watches cannot prove which keys were deleted after a plan. Upgrade to etcd %s or later first.", m.Name, release, oldestRelease)
+			return nil, refuse("Member %s runs etcd %s, whose watches cannot prove which keys were deleted after a plan. "+
+				"Upgrade to etcd %s or later first.", m.Name, release, oldestRelease)
 		}
 	}
 	return e, nil

@@ -99,7 +99,8 @@ func (r *Reconciler) awaitDefragmentation() {
 			r.reportDefragmented(*before, r.Memory.evictedAt)
 		}
 	case s.Clock.Since(r.Memory.evictedAt) < s.ProgressDeadline():
-		r.Out.AwaitRolling(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s", before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity.Text)))
+		r.Out.AwaitRolling(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s",
+			before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity.Text)))
 		return
 	}
 	r.Memory.Defragmenting, r.Memory.defragmentedAt = nil, s.Clock.Now()

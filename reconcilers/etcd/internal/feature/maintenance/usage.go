@@ -36,7 +36,8 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 	}
 	r.Out.Metrics.ObserveSpace(s.Etcd, m, quota, len(s.View.Alarms))
 	if left, soon := r.Memory.growth.Observe(s.Clock.Now(), m.DatabaseInUse, quota); soon {
-		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the current rate, the database will reach its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", format.Bytes(quota), left.Hours()))
+		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the current rate, the database will reach its quota of %s in %.0f hours. "+
+			"Delete keys, keep less history, or raise the quota and spec.storage.size.", format.Bytes(quota), left.Hours()))
 	}
 	return nil
 }

@@ -85,7 +85,8 @@ func (r *Reconciler) RestartPossiblyRemoved(ctx context.Context) error {
 	})
 	return act.ForEach(ctx, r.Act, ordinals, func(action *act.Action, i int) error {
 		r.Out.AgainWithin(state.RequeueWaiting)
-		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s, whose etcd keeps exiting, so that its agent checks whether the member was removed.", s.Names.Pod(i)))
+		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s, whose etcd keeps exiting, "+
+			"so that its agent checks whether the member was removed.", s.Names.Pod(i)))
 		return action.DeletePod(ctx, s.Pod(i))
 	})
 }

@@ -118,9 +118,11 @@ func (r *Reconciler) mayLeaveUnanswered() bool {
 		return false
 	}
 	if !isOverdue(s) {
-		r.Out.Await(fmt.Sprintf("The shared cluster does not respond, so this Etcd's members cannot be removed from it safely. After %s, the deletion continues without removing them.", s.ProgressDeadline()))
+		r.Out.Await(fmt.Sprintf("The shared cluster does not respond, so this Etcd's members cannot be removed from it safely. "+
+			"After %s, the deletion continues without removing them.", s.ProgressDeadline()))
 		return false
 	}
-	r.Out.Warn(v1alpha1.EventMembersAbandoned, fmt.Sprintf("The shared cluster has not responded for %s, so this Etcd's members were not removed from it. Remove them with etcdctl member remove.", s.ProgressDeadline()))
+	r.Out.Warn(v1alpha1.EventMembersAbandoned, fmt.Sprintf("The shared cluster has not responded for %s, "+
+		"so this Etcd's members were not removed from it. Remove them with etcdctl member remove.", s.ProgressDeadline()))
 	return true
 }

@@ -23,7 +23,9 @@ func (r *Reconciler) recordIntent(ctx context.Context, action *act.Action, m gua
 	status := r.Out.Status
 	ledger, ok := guard.Ledger(status.RemovedMembers).Intend(etcdclient.FormatID(m.ID), status.ClusterID, m.Label(), r.State.Clock.Now())
 	if !ok {
-		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrLedgerFull, fmt.Sprintf("Cannot remove member %s: status.removedMembers is full with 64 unconfirmed removals. Fix the unhealthy members so that the removals can complete.", m.Label()))
+		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrLedgerFull,
+			fmt.Sprintf("Cannot remove member %s: status.removedMembers is full with 64 unconfirmed removals. "+
+				"Fix the unhealthy members so that the removals can complete.", m.Label()))
 		return false, nil
 	}
 	stored := len(ledger) == len(status.RemovedMembers) && ledgerEntry(r.Out.Stored.Status.RemovedMembers, status.ClusterID, m) != nil

@@ -72,7 +72,8 @@ func (r *Reconciler) syncPeerURLsOf(ctx context.Context, ordinal int) error {
 	case m.Learner: // It joins again, so that its agent checks the new URLs first.
 		return r.removeLost(ctx, m, "its peer URLs have changed")
 	case hasOthers && !containsAll(wanted, current):
-		r.failPeerURLs("Member %s keeps its additional peer URLs while the cluster has members of others. Put them back into spec.etcd.additionalAdvertisePeerURLs: %s.", name, conditions.List(current, maxAdditionalURLs))
+		r.failPeerURLs("Member %s keeps its additional peer URLs while the cluster has members of others. "+
+			"Put them back into spec.etcd.additionalAdvertisePeerURLs: %s.", name, conditions.List(current, maxAdditionalURLs))
 		return nil
 	case containsAll(current, wanted):
 	case r.Out.Rolling || !m.Healthy: // Only a restarted member accepts connections through a load balancer.
@@ -83,7 +84,9 @@ func (r *Reconciler) syncPeerURLsOf(ctx context.Context, ordinal int) error {
 			report.Unverified = "its agent does not respond (" + diagnose.CallFailure(err.Error()) + ")"
 		}
 		if !containsAll(report.Verified, wanted) {
-			r.failPeerURLs("Member %s does not advertise its additional peer URLs yet: %.400s. Each URL must lead to the peer port of that pod only.", name, cmp.Or(report.Unverified, "its agent has not received them"))
+			r.failPeerURLs("Member %s does not advertise its additional peer URLs yet: %.400s. "+
+				"Each URL must lead to the peer port of that pod only.",
+				name, cmp.Or(report.Unverified, "its agent has not received them"))
 			return nil
 		}
 	}

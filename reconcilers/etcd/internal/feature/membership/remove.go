@@ -66,7 +66,8 @@ func needsLock(s *state.Observed, m guard.Member) bool {
 }
 
 func (r *Reconciler) reportUnsafe(m guard.Member, why string) {
-	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf("Cannot remove member %s: %s. Quorate retries until the cluster is healthy.", m.Label(), why))
+	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrQuorumUnsafeMemberRemoval,
+		fmt.Sprintf("Cannot remove member %s: %s. Quorate retries until the cluster is healthy.", m.Label(), why))
 	r.Out.Metrics.CountRefusal(r.State.Etcd, v1alpha1.ErrQuorumUnsafeMemberRemoval)
 }
 
@@ -86,7 +87,8 @@ func (r *Reconciler) removeMember(ctx context.Context, action *act.Action, leavi
 		r.reportUnsafe(m, fmt.Sprintf("etcd rejected the removal (%s)", diagnose.CallFailure(err.Error())))
 	case err != nil:
 		r.Out.Log.Info("cannot remove a member", "member", m.Label(), "why", err.Error())
-		r.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrRemoveMember, fmt.Sprintf("Cannot remove member %s: %s. Quorate will retry.", m.Label(), diagnose.CallFailure(err.Error())))
+		r.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrRemoveMember, fmt.Sprintf("Cannot remove member %s: %s. Quorate will retry.",
+			m.Label(), diagnose.CallFailure(err.Error())))
 	default:
 		r.Out.Log.Info("removed a member", "member", m.Label(), "id", etcdclient.FormatID(m.ID))
 		r.Out.AgainWithin(state.RequeueImmediate)

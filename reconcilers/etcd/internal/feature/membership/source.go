@@ -22,7 +22,8 @@ func sourceProblems(s *state.Observed, source *etcdclient.View) []string {
 	own := guard.OwnMembers(source.Members, s.Names.Slots(render.MaxOrdinals))
 	switch {
 	case hasNamesake(s, source.Members):
-		return []string{"Its members have the same DNS names as this Etcd's pods, so members would connect to the wrong pod. Create this Etcd with another name or in another namespace."}
+		return []string{"Its members have the same DNS names as this Etcd's pods, so members would connect to the wrong pod. " +
+			"Create this Etcd with another name or in another namespace."}
 	case len(own) > 0 && len(s.PVCs) > 0: // The Etcd was recreated, and the cluster is waiting for its members.
 		return nil
 	case len(own) > 0:
@@ -84,7 +85,8 @@ func schemeProblems(s *state.Observed, source *etcdclient.View) []string {
 	case slices.ContainsFunc(source.Members, func(m guard.Member) bool { return slices.ContainsFunc(m.PeerURLs, matches) }):
 		return nil
 	case hasTLS:
-		return []string{"Its peer URLs do not use TLS, but this Etcd's do. Recreate this Etcd without spec.etcd.peerTLS, and with spec.etcd.tls.peers set to false if it has spec.etcd.tls."}
+		return []string{"Its peer URLs do not use TLS, but this Etcd's do. " +
+			"Recreate this Etcd without spec.etcd.peerTLS, and with spec.etcd.tls.peers set to false if it has spec.etcd.tls."}
 	}
 	return []string{"Its peer URLs use TLS, but this Etcd's do not. Recreate this Etcd with spec.etcd.peerTLS."}
 }

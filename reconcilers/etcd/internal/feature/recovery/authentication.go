@@ -71,7 +71,8 @@ func (j *job) warnOfAuthentication() {
 		return
 	}
 	if isEnabled {
-		j.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("EtcdOperation %s restores data that has authentication enabled. Clients will have to log in as its users.", j.operation.Name))
+		j.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("EtcdOperation %s restores data that has authentication enabled. "+
+			"Clients will have to log in as its users.", j.operation.Name))
 		return
 	}
 	verb := "may have"

@@ -161,7 +161,8 @@ func checkTemplate(s *state.Observed) error {
 	if failed < 0 || !slices.ContainsFunc(states, func(p diagnose.PodState) bool { return !p.UpToDate && p.Ready }) {
 		return nil
 	}
-	return fmt.Errorf("pod %s does not start with the current spec%s. Correct the spec first, or no member would start after the restore", states[failed].Name, diagnose.ProblemSuffix(s, failed))
+	return fmt.Errorf("pod %s does not start with the current spec%s. Correct the spec first, or no member would start after the restore",
+		states[failed].Name, diagnose.ProblemSuffix(s, failed))
 }
 
 // stopObstacle checks the pods that the current spec gives. The StatefulSet may have an older template.

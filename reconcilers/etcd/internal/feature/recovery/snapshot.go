@@ -75,7 +75,8 @@ func (j *job) buildTargetOfNewEtcd(ctx context.Context) replacing.Result {
 	j.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring %s, which is in snapshot %s.", resolved, resolved.Snapshot))
 	j.warnOfTarget(resolved)
 	if j.source.MayOpen && j.State.Names.Settings().Auth == nil {
-		j.Out.Warn(v1alpha1.EventRestoreDisablesAuthentication, "This Etcd starts with authentication disabled, although its source may have required it. To enable it, set spec.etcd.auth.")
+		j.Out.Warn(v1alpha1.EventRestoreDisablesAuthentication,
+			"This Etcd starts with authentication disabled, although its source may have required it. To enable it, set spec.etcd.auth.")
 	}
 	return resultOfCall(j.Out.WriteStatus(ctx))
 }
@@ -150,7 +151,8 @@ func (j *job) restoreJob(ctx context.Context) (work seed.Job, err error) {
 		}
 	}
 	if size, quota := j.snapshotSize(), desired.Quota(j.State); size > quota {
-		j.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The snapshot (%d MiB) exceeds the quota (%d MiB), so etcd may reject writes. Raise spec.etcd.quota.", size>>20, quota>>20))
+		j.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The snapshot (%d MiB) exceeds the quota (%d MiB), "+
+			"so etcd may reject writes. Raise spec.etcd.quota.", size>>20, quota>>20))
 	}
 	link, err := j.chosen.Link(ctx)
 	work.Snapshot = &seed.Snapshot{Link: link, Size: j.chosen.PlainSize, Sum: j.chosen.PlainSum}

@@ -40,7 +40,8 @@ func (r steps) recordStopping(ctx context.Context) replacing.Result {
 		recorded.Staged = op.Status.Staging.DeepCopy()
 	}
 	status.Recovery, status.SnapshotRequest, status.Disks, r.Out.Failures = recorded, nil, nil, nil
-	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) is stopping all members. The new cluster will start on %s.", op.Name, op.Spec.Kind, foundersOf(recorded)))
+	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) is stopping all members. "+
+		"The new cluster will start on %s.", op.Name, op.Spec.Kind, foundersOf(recorded)))
 	return resultOfCall(r.Out.WriteStatus(ctx))
 }
 

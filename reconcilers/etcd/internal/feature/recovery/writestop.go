@@ -70,7 +70,8 @@ func (w writeStop) stopWrites(ctx context.Context) replacing.Result {
 func (w writeStop) resumeWrites(ctx context.Context) replacing.Result {
 	w.Out.AgainWithin(state.RequeueWaiting)
 	if err := w.Remote.SetFrozen(ctx, false); err != nil {
-		text := "etcd still rejects writes after a restore that did not happen: " + diagnose.CallFailure(err.Error()) + ". Quorate will retry; you can also run etcdctl alarm disarm."
+		text := "etcd still rejects writes after a restore that did not happen: " +
+			diagnose.CallFailure(err.Error()) + ". Quorate will retry; you can also run etcdctl alarm disarm."
 		w.Out.Fail(v1alpha1.ErrResumeWrites, text)
 		return stalled(v1alpha1.ReasonRestoreWaits, text, text)
 	}

@@ -53,7 +53,8 @@ func (r *Reconciler) keepVolume(ctx context.Context, ordinal int) error {
 	}
 	if !isListed {
 		status.KeptVolumes = append(status.KeptVolumes, kept)
-		r.Out.Inform(v1alpha1.EventVolumeRetained, fmt.Sprintf("Keeping the data of %s in PersistentVolume %s until %s.", kept.Member, kept.Volume, conditions.Time(kept.Until.Time)))
+		r.Out.Inform(v1alpha1.EventVolumeRetained, fmt.Sprintf("Keeping the data of %s in PersistentVolume %s until %s.",
+			kept.Member, kept.Volume, conditions.Time(kept.Until.Time)))
 	}
 	return nil
 }

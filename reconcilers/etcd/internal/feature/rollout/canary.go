@@ -120,14 +120,16 @@ func heldMessage(d decision, current *appsv1.StatefulSet, all fleet) string {
 		what = "pod template"
 	}
 	if !d.verified {
-		return fmt.Sprintf("The rolling update is waiting for the canary, %s of Etcd %s, to become ready with the new %s. If the change is faulty, correct it; otherwise fix that Etcd or scale it to 0.",
+		return fmt.Sprintf("The rolling update is waiting for the canary, %s of Etcd %s, to become ready with the new %s. "+
+			"If the change is faulty, correct it; otherwise fix that Etcd or scale it to 0.",
 			all.canaryPod(d.waitsFor[0]), d.waitsFor[0], what)
 	}
 	var names []string
 	for _, etcd := range d.waitsFor {
 		names = append(names, etcd.String())
 	}
-	return fmt.Sprintf("The rolling update is queued: the manager's new %s is rolled out to %d Etcds at a time, currently %s. This Etcd follows when one of them has finished. If they are stuck, fix them or scale them to 0.",
+	return fmt.Sprintf("The rolling update is queued: the manager's new %s is rolled out to %d Etcds at a time, currently %s. "+
+		"This Etcd follows when one of them has finished. If they are stuck, fix them or scale them to 0.",
 		what, MaxConcurrent, strings.Join(names, ", "))
 }
 

@@ -56,7 +56,8 @@ func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 		case why == "":
 			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Waiting for EtcdBackup %s to take a snapshot before %s.", b.Name, change))
 		case b.Spec.HoldChanges:
-			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("The change is waiting for a snapshot. To continue without one, unset spec.holdChanges of EtcdBackup %s.", b.Name))
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("The change is waiting for a snapshot. "+
+				"To continue without one, unset spec.holdChanges of EtcdBackup %s.", b.Name))
 			r.Out.Fail(v1alpha1.ErrSnapshotBefore, fmt.Sprintf("The snapshot before %s has not been taken yet. %s", change, why))
 		default:
 			skipped = append(skipped, why)

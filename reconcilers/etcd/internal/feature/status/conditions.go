@@ -65,7 +65,8 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 	case n == 0:
 		return v1alpha1.ReasonHibernated, "The Etcd is hibernated: spec.replicas is 0. Its PVCs and its membership are kept."
 	case diagnose.IsDecommissioned(s):
-		return v1alpha1.ReasonDecommissioned, "All members of this Etcd have been removed from the cluster, which continues with other members. Delete this Etcd when you no longer need its volumes."
+		return v1alpha1.ReasonDecommissioned, "All members of this Etcd have been removed from the cluster, " +
+			"which continues with other members. Delete this Etcd when you no longer need its volumes."
 	case len(out.Failures) > 0 && !s.IsTrue(v1alpha1.ConditionQuorate):
 		return v1alpha1.ReasonBlocked, diagnose.NextStep(s).After(withStuckPods(s, out.Failures[0].Text))
 	case len(out.Failures) > 0:
@@ -79,7 +80,8 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 	case alarms != "":
 		return v1alpha1.ReasonAlarmRaised, alarms
 	case len(leftover) > 0:
-		return v1alpha1.ReasonLeftoverMembers, fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.", diagnose.Count(len(leftover), "member"), n, leftover[0].Label())
+		return v1alpha1.ReasonLeftoverMembers, fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.",
+			diagnose.Count(len(leftover), "member"), n, leftover[0].Label())
 	case out.RestartBlocked:
 		return out.Wait.Reason, out.Wait.Text
 	case out.Rolling:

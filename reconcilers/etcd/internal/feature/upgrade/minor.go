@@ -122,7 +122,8 @@ func (r *Reconciler) StartDowngrade(ctx context.Context) error {
 	}
 	if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.Downgrade(ctx, string(target)) }); err != nil {
 		r.Out.Log.Info("cannot start the downgrade", "why", err.Error())
-		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("Cannot start the downgrade to etcd %s: %s. Quorate will retry. Correct %s to cancel the downgrade.", requested, diagnose.CallFailure(err.Error()), desired.ReleaseField(s)))
+		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("Cannot start the downgrade to etcd %s: %s. Quorate will retry. "+
+			"Correct %s to cancel the downgrade.", requested, diagnose.CallFailure(err.Error()), desired.ReleaseField(s)))
 	}
 	return nil
 }

@@ -41,7 +41,8 @@ func (r *Reconciler) FlushLegacyWALEntries(ctx context.Context) error {
 		switch legacy, err := r.Remote.Scan(ctx, i, agent.AskOldEntries); {
 		case err != nil:
 			r.Out.Log.Info("cannot check a WAL for etcd 3.5 entries", "member", s.Names.Pod(i), "why", err.Error())
-			r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: it would crash on etcd 3.5 entries, and the WAL of %s cannot be checked for them: %s.", release, s.Names.Pod(i), diagnose.CallFailure(err.Error())))
+			r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: it would crash on etcd 3.5 entries, "+
+				"and the WAL of %s cannot be checked for them: %s.", release, s.Names.Pod(i), diagnose.CallFailure(err.Error())))
 			return nil
 		case legacy.Answer == rejoin.Yes:
 			r.padLogs(ctx, fmt.Sprintf("Waiting to roll out etcd %s: it would crash on the etcd 3.5 entries in the WAL of %s (%s).", release, s.Names.Pod(i), legacy.Why))
@@ -73,7 +74,8 @@ func (r *Reconciler) padLogs(ctx context.Context, why string) {
 	}
 	if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.PadLog(ctx, paddingEntries) }); err != nil {
 		r.Out.Log.Info("cannot flush the etcd 3.5 entries", "why", err.Error())
-		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("%s Flushing them failed: %s. Quorate will retry. To cancel the upgrade, set spec.etcd.version to %s.", why, diagnose.CallFailure(err.Error()), templateRelease(s)))
+		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("%s Flushing them failed: %s. Quorate will retry. "+
+			"To cancel the upgrade, set spec.etcd.version to %s.", why, diagnose.CallFailure(err.Error()), templateRelease(s)))
 		return
 	}
 	r.Memory.paddedAt = s.Clock.Now()

@@ -116,7 +116,9 @@ func (r *Reconciler) recordVolume(ctx context.Context, ordinal int) error {
 	if volume == nil {
 		return err
 	}
-	status.RetainedVolumes = append(status.RetainedVolumes, v1alpha1.RetainedVolume{Member: member, Volume: volume.Name, ReclaimPolicy: string(volume.Spec.PersistentVolumeReclaimPolicy)})
+	status.RetainedVolumes = append(status.RetainedVolumes, v1alpha1.RetainedVolume{
+		Member: member, Volume: volume.Name, ReclaimPolicy: string(volume.Spec.PersistentVolumeReclaimPolicy),
+	})
 	r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("Retaining PersistentVolume %s, because the data of %s is still needed and its PVC is Terminating.", volume.Name, member))
 	return r.Out.WriteStatus(ctx)
 }

@@ -112,7 +112,8 @@ func (r *Reconciler) FreeNodesForVoters(ctx context.Context) error {
 			}
 		}
 		pod := s.Pod(i)
-		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Deleted pod %s, which does not vote yet, so that voter %s can have node %s.", pod.Name, voter.Name, pod.Spec.NodeName))
+		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Deleted pod %s, which does not vote yet, "+
+			"so that voter %s can have node %s.", pod.Name, voter.Name, pod.Spec.NodeName))
 		return action.DeletePod(ctx, pod)
 	})
 }
