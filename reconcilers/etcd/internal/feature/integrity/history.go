@@ -1,8 +1,6 @@
 package integrity
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -15,48 +13,77 @@ import (
 )
 
 // This file keeps in status.repair what later comparisons need to know.
+//
+// The leader sends its database to a member that has fallen behind, so two members may agree only because one has a
+// copy of the other's wrong data. A member is independent if a comparison has confirmed its data, and the member cannot
+// have received a database since. The data is disputed if the members differ, and no comparison shows which data is right.
 
-// forgetOutdated drops the members that have left, and the independence of each member that has
-// restarted or is out of touch: the leader sends its database to a member that has fallen behind.
-func forgetOutdated(s *state.Observed, last *Memory, found *v1alpha1.RepairStatus) {
-	hasLeft := func(id v1alpha1.HexID) bool { return len(membersOf(s, []v1alpha1.HexID{id})) == 0 }
-	found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, hasLeft)
-	for i := range found.DataGroups {
-		found.DataGroups[i].Members = slices.DeleteFunc(found.DataGroups[i].Members, hasLeft)
-	}
-	found.DataGroups = slices.DeleteFunc(found.DataGroups, func(g v1alpha1.DataGroup) bool { return len(g.Members) == 0 })
+// forgetOutdated drops the results of earlier comparisons that no longer apply to the listed members.
+func forgetOutdated(s *state.Observed, last *Memory, repair *v1alpha1.RepairStatus) {
+	forgetRemovedMembers(s, repair)
+
+	// A single voter has no other voter to differ from, so its data ends a dispute, even if no user has chosen that data.
 	hasSeveralVoters := guard.CountOf(s.View.Members).Voters > 1
 	if !hasSeveralVoters && s.AwaitsDataChoice() {
-		recordOverwrite(s, found)
+		recordOverwrite(s, repair)
 	}
-	setDisputed(s, found, found.DataDisputed && hasSeveralVoters)
-	isOutdated := func(known v1alpha1.IndependentMember) bool {
-		return !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return identify(s, m) == known && isInTouch(s, m) && !s.IsCorrupt(m) })
+	setDisputed(s, repair, repair.DataDisputed && hasSeveralVoters)
+
+	repair.IndependentMembers = slices.DeleteFunc(repair.IndependentMembers, func(identity v1alpha1.IndependentMember) bool {
+		return !hasKeptOwnData(s, identity)
+	})
+	for identity := range last.firstRevisions {
+		if !hasKeptOwnData(s, identity) {
+			delete(last.firstRevisions, identity)
+		}
 	}
-	found.IndependentMembers = slices.DeleteFunc(found.IndependentMembers, isOutdated)
-	maps.DeleteFunc(last.firstRevisions, func(known v1alpha1.IndependentMember, _ int64) bool { return isOutdated(known) })
 }
 
-// rememberRevisions notes each member's revision in its first comparison. Any data up to there may be a copy.
+func forgetRemovedMembers(s *state.Observed, repair *v1alpha1.RepairStatus) {
+	isRemoved := func(id v1alpha1.HexID) bool { return len(membersOf(s, []v1alpha1.HexID{id})) == 0 }
+	repair.CorruptMembers = slices.DeleteFunc(repair.CorruptMembers, isRemoved)
+	for i := range repair.DataGroups {
+		repair.DataGroups[i].Members = slices.DeleteFunc(repair.DataGroups[i].Members, isRemoved)
+	}
+	repair.DataGroups = slices.DeleteFunc(repair.DataGroups, func(g v1alpha1.DataGroup) bool { return len(g.Members) == 0 })
+}
+
+// hasKeptOwnData reports whether a member still runs the same etcd process, follows the leader, and is not corrupt.
+// A member that has restarted or lost contact may have fallen behind, and received the leader's database.
+func hasKeptOwnData(s *state.Observed, identity v1alpha1.IndependentMember) bool {
+	return slices.ContainsFunc(s.View.Members, func(m guard.Member) bool {
+		return identify(s, m) == identity && isInTouch(s, m) && !s.IsCorrupt(m)
+	})
+}
+
+// rememberRevisions notes each member's revision in its first comparison. Any data up to that revision may be a copy.
 func rememberRevisions(s *state.Observed, last *Memory, samples []guard.DataSample) {
 	if last.firstRevisions == nil {
 		last.firstRevisions = map[v1alpha1.IndependentMember]int64{}
 	}
 	for _, sample := range samples {
-		for _, m := range membersOf(s, formatIDs([]uint64{sample.ID})) {
-			last.firstRevisions[identify(s, m)] = cmp.Or(last.firstRevisions[identify(s, m)], sample.After)
+		for _, m := range s.View.Members {
+			if m.ID != sample.ID {
+				continue
+			}
+			if identity := identify(s, m); last.firstRevisions[identity] == 0 {
+				last.firstRevisions[identity] = sample.After
+			}
 		}
 	}
 }
 
-func setDisputed(s *state.Observed, found *v1alpha1.RepairStatus, disputed bool) {
-	if found.DataDisputed != disputed {
-		found.LastMismatch = s.Now()
+// setDisputed begins, continues or ends a dispute. Both the beginning and the end set LastMismatch.
+func setDisputed(s *state.Observed, repair *v1alpha1.RepairStatus, isDisputed bool) {
+	if repair.DataDisputed != isDisputed {
+		repair.LastMismatch = s.Now()
 	}
-	if found.DataDisputed = disputed; !disputed {
-		found.DisputedSince, found.DataGroups = metav1.Time{}, nil
-	} else if found.DisputedSince.IsZero() {
-		found.DisputedSince = s.Now()
+	repair.DataDisputed = isDisputed
+	if !isDisputed {
+		repair.DisputedSince = metav1.Time{}
+		repair.DataGroups = nil
+	} else if repair.DisputedSince.IsZero() {
+		repair.DisputedSince = s.Now()
 	}
 }
 
@@ -69,51 +96,59 @@ func identify(s *state.Observed, m guard.Member) v1alpha1.IndependentMember {
 	return out
 }
 
-// recordIndependent gives the members whose data was just confirmed a vote of their own. The hash of a
-// compaction leaves out later revisions, so it counts only if it includes all that the member may have copied.
-func recordIndependent(s *state.Observed, last *Memory, found *v1alpha1.RepairStatus, confirmed []uint64) {
+// recordIndependent records the members whose data was just confirmed as independent.
+func recordIndependent(s *state.Observed, last *Memory, repair *v1alpha1.RepairStatus, confirmed []uint64) {
 	for _, m := range s.OwnMembers(0) {
-		known := identify(s, m)
-		if last.revision != latest && last.revision < last.firstRevisions[known] {
+		if !slices.Contains(confirmed, m.ID) || s.IsCorrupt(m) {
 			continue
 		}
-		if slices.Contains(confirmed, m.ID) && known.Process != "" && !s.IsCorrupt(m) && !slices.Contains(found.IndependentMembers, known) {
-			found.IndependentMembers = append(found.IndependentMembers, known)
+		identity := identify(s, m)
+		// The hash of a compaction leaves out later revisions, which the member may have copied too.
+		isCopiedDataHashed := last.revision == latest || last.revision >= last.firstRevisions[identity]
+		canDetectRestart := identity.Process != ""
+		if isCopiedDataHashed && canDetectRestart && !slices.Contains(repair.IndependentMembers, identity) {
+			repair.IndependentMembers = append(repair.IndependentMembers, identity)
 		}
 	}
 }
 
-// historyOf gives no member a vote once a user has chosen, so that no majority overrules the choice.
-func historyOf(s *state.Observed) (h guard.DataHistory) {
-	found := s.Etcd.Status.Repair
+// historyOf returns the corrupt and the independent members. No member counts as independent once a user has
+// chosen the data to keep, so that no majority overrules the choice.
+func historyOf(s *state.Observed) (history guard.DataHistory) {
+	repair := s.Etcd.Status.Repair
+	hasUserChosen := repair.DataDisputed && !s.AwaitsDataChoice()
 	for _, m := range s.View.Members {
-		if s.IsCorrupt(m) {
-			h.Corrupt = append(h.Corrupt, m.ID)
-		} else if slices.Contains(found.IndependentMembers, identify(s, m)) && (!found.DataDisputed || s.AwaitsDataChoice()) {
-			h.Independent = append(h.Independent, m.ID)
+		switch {
+		case s.IsCorrupt(m):
+			history.Corrupt = append(history.Corrupt, m.ID)
+		case !hasUserChosen && slices.Contains(repair.IndependentMembers, identify(s, m)):
+			history.Independent = append(history.Independent, m.ID)
 		}
 	}
-	return h
+	return history
 }
 
 // withFinding returns the status after a finding. A dispute ends, and a corrupt member is cleared,
 // only if data was confirmed: members that agree may be copies, while the one that differs is down.
-func withFinding(s *state.Observed, f guard.DataFinding) v1alpha1.RepairStatus {
-	found := *s.Etcd.Status.Repair.DeepCopy()
+func withFinding(s *state.Observed, finding guard.DataFinding) v1alpha1.RepairStatus {
+	repair := *s.Etcd.Status.Repair.DeepCopy()
 	switch {
-	case f.Disputed:
-		setDisputed(s, &found, true)
-		regroup(s, &found, f.Groups)
-	case len(f.Confirmed) > 0:
-		if isOverwritten(s, f) {
-			recordOverwrite(s, &found)
+	case finding.Disputed:
+		setDisputed(s, &repair, true)
+		regroup(s, &repair, finding.Groups)
+	case len(finding.Confirmed) > 0:
+		if isOverwritten(s, finding) {
+			recordOverwrite(s, &repair)
 		}
-		setDisputed(s, &found, false)
-		found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, func(id v1alpha1.HexID) bool { return slices.Contains(formatIDs(f.Confirmed), id) })
-	case groupsAmong(found.DataGroups, formatIDs(f.Agreeing)) > 1: // A member can also change sides while the rest of its group is away.
-		regroup(s, &found, [][]uint64{f.Agreeing})
+		setDisputed(s, &repair, false)
+		repair.CorruptMembers = slices.DeleteFunc(repair.CorruptMembers, func(id v1alpha1.HexID) bool {
+			return slices.Contains(formatIDs(finding.Confirmed), id)
+		})
+	case groupsAmong(repair.DataGroups, formatIDs(finding.Agreeing)) > 1:
+		// A member can also change sides while the rest of its group is away.
+		regroup(s, &repair, [][]uint64{finding.Agreeing})
 	}
-	return found
+	return repair
 }
 
 func formatIDs(ids []uint64) (out []v1alpha1.HexID) {
