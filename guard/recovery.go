@@ -39,7 +39,8 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 			kept = append(kept, d)
 		}
 	}
-	if p.Blocked = p.unfit(e, order); p.Blocked != "" {
+	p.Blocked = p.unfit(e, order)
+	if p.Blocked != "" {
 		return p
 	}
 	if len(kept) == 0 {
@@ -49,7 +50,8 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 	}
 	best := slices.MaxFunc(kept, compareDisks)
 	if order.Kind == v1alpha1.OperationRecoverQuorum {
-		if p.Blocked = p.unrecoverable(e, order, best); p.Blocked == "" {
+		p.Blocked = p.unrecoverable(e, order, best)
+		if p.Blocked == "" {
 			best, p.Blocked = survivorOf(e, kept)
 		}
 	} else {

@@ -112,7 +112,8 @@ func (g *Growth) Observe(now time.Time, inUse, quota int64) (left time.Duration,
 		g.since, g.low = now, inUse
 	}
 	passed := now.Sub(g.since)
-	if g.low = min(g.low, inUse); passed < growthWindow {
+	g.low = min(g.low, inUse)
+	if passed < growthWindow {
 		return 0, false
 	}
 	grown, known := g.low-g.before, g.before > 0

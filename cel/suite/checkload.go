@@ -141,7 +141,8 @@ func (c *checker) notePassedOver(dir string) {
 		switch {
 		case yamlfile.IsKustomization(file):
 			found, problem := parseManifests(file, data)
-			if c.kustomizations = append(c.kustomizations, found...); err != nil || problem != nil {
+			c.kustomizations = append(c.kustomizations, found...)
+			if err != nil || problem != nil {
 				c.skipFile(needsKustomize, file)
 			}
 		case isYAML(file) && (err != nil || strings.Contains(yamlfile.Text(data), "apiVersion")):

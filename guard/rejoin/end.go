@@ -64,7 +64,8 @@ func (e *ending) entry(next *raftpb.Entry) error {
 	for len(e.entries) > 0 && e.entries[len(e.entries)-1].GetIndex() >= next.GetIndex() {
 		e.entries = e.entries[:len(e.entries)-1]
 	}
-	if e.last = (Position{next.GetTerm(), next.GetIndex()}); e.last.Index > e.after {
+	e.last = Position{next.GetTerm(), next.GetIndex()}
+	if e.last.Index > e.after {
 		e.entries = append(e.entries, next)
 	}
 	return nil
@@ -77,7 +78,8 @@ func (e *ending) snapshot(at Position) {
 
 // committed lets a snapshot that the leader sent take the place of the log.
 func (e *ending) committed(index uint64) {
-	if e.commit = index; e.received.Index <= index && e.received.after(e.last) {
+	e.commit = index
+	if e.received.Index <= index && e.received.after(e.last) {
 		e.last, e.entries = e.received, nil
 	}
 }

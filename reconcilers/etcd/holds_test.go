@@ -16,7 +16,8 @@ func skippedDuring(t *testing.T, holder string) (skipped []string) {
 	steps := append(f.steps(), step("a new step", nil))
 	for i, s := range steps {
 		steps[i].do = func(context.Context) error {
-			if ran[s.name] = true; s.name == holder {
+			ran[s.name] = true
+			if s.name == holder {
 				f.out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "")
 			}
 			return nil

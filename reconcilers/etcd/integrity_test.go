@@ -76,7 +76,8 @@ func TestPausedEtcdSaysThatItIsolatesNoMember(t *testing.T) {
 		l := settledLife(t, 3)
 		d, check := l.withComparedDatabase(), l.unchanged(0, 1, 2)
 		l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true })
-		if d.hashes["main-1"] = hashes[0]; hashes[1] != 0 {
+		d.hashes["main-1"] = hashes[0]
+		if hashes[1] != 0 {
 			d.hashes["main-2"] = hashes[1]
 		}
 		l.passFor(3 * checkInterval)

@@ -33,7 +33,8 @@ func (l *life) members() []guard.Member {
 	out := slices.Clone(l.seats)
 	for i := range out {
 		ordinal := l.ordinal(out[i].Name)
-		if out[i].Healthy = out[i].Started && l.up(ordinal) && uint64(l.diskOf(ordinal).member) == out[i].ID; out[i].Healthy {
+		out[i].Healthy = out[i].Started && l.up(ordinal) && uint64(l.diskOf(ordinal).member) == out[i].ID
+		if out[i].Healthy {
 			out[i].Version = releaseIn(one[*corev1.Pod](l.apiStore, l.names.Pod(ordinal))).String()
 		}
 	}

@@ -119,7 +119,8 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 				}
 			}
 			if order := orderOf(want); want != "" && !strings.Contains(c.states, "silent") {
-				if e.Spec.Paused = false; guard.PlanRecovery(e, order).Blocked != "" {
+				e.Spec.Paused = false
+				if guard.PlanRecovery(e, order).Blocked != "" {
 					t.Errorf("the command is refused: %s", guard.PlanRecovery(e, order).Blocked)
 				}
 			}

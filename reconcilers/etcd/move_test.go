@@ -65,7 +65,8 @@ func (m move) advertise(domain string) {
 		urls = append(urls, v1alpha1.MemberPeerURLs{MemberName: m.names.Pod(i), URLs: []v1alpha1.URL{v1alpha1.URL(fmt.Sprintf("https://m%d.%s.example.com:2380", i, domain))}})
 	}
 	m.edit(func(spec *v1alpha1.EtcdSpec) {
-		if spec.Etcd.AdditionalAdvertisePeerURLs = &urls; domain == "" {
+		spec.Etcd.AdditionalAdvertisePeerURLs = &urls
+		if domain == "" {
 			spec.Etcd.AdditionalAdvertisePeerURLs = nil
 		}
 	})

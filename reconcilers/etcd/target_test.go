@@ -59,7 +59,8 @@ func (l *life) restoreTo(target v1alpha1.RestoreTarget) *v1alpha1.EtcdOperation 
 func (l *life) passUntil(what string, done func() bool) {
 	l.t.Helper()
 	for deadline := time.Now().Add(time.Minute); !done(); l.pass() {
-		if l.story = l.story[max(0, len(l.story)-50):]; time.Now().After(deadline) {
+		l.story = l.story[max(0, len(l.story)-50):]
+		if time.Now().After(deadline) {
 			l.fatal("timed out waiting for " + what)
 		}
 	}

@@ -31,7 +31,8 @@ func TestReportFailed(t *testing.T) {
 	if r.Failed() {
 		t.Error("a warning is no failure")
 	}
-	if r.Checks = append(r.Checks, Check{State: Failed}); !r.Failed() {
+	r.Checks = append(r.Checks, Check{State: Failed})
+	if !r.Failed() {
 		t.Error("a failed check is a failure")
 	}
 }

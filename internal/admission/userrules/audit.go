@@ -72,7 +72,8 @@ func (a *Auditor) pass(ctx context.Context, entries []entry) error {
 	if apierrors.IsConflict(routing) { // Another replica was faster.
 		routing = a.route(ctx, entries)
 	}
-	if a.isIdle = len(entries) == 0; a.isIdle {
+	a.isIdle = len(entries) == 0
+	if a.isIdle {
 		if apierrors.IsNotFound(routing) || errors.Is(routing, errNoWebhook) {
 			return nil
 		}
@@ -143,7 +144,8 @@ func (a *Auditor) audit(ctx context.Context, entries []entry) map[string]*findin
 	all, byResource := map[string]*findings{}, map[string][]*findings{}
 	for _, e := range entries {
 		f, rule := &findings{entry: e}, e.compiled.Rule
-		if all[e.object.Name] = f; slices.Equal(rule.RunsOn(), []cel.Operation{cel.Delete}) {
+		all[e.object.Name] = f
+		if slices.Equal(rule.RunsOn(), []cel.Operation{cel.Delete}) {
 			f.reason, f.message = "OnlyDeletions", "An existing object cannot violate a rule that applies only to deletions."
 		} else {
 			byResource[rule.Resource] = append(byResource[rule.Resource], f)

@@ -54,7 +54,8 @@ func fieldError(c metav1.StatusCause) Row {
 		row.Verdict, row.Rule, row.Message = Error, m[1], m[2]
 		return row
 	}
-	if row.Rule = ruleOf(row.Message); row.Rule != "" {
+	row.Rule = ruleOf(row.Message)
+	if row.Rule != "" {
 		row.Layer = LayerCRD
 	}
 	return row

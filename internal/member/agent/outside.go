@@ -87,7 +87,8 @@ func (a *Agent) reportPeers(ctx context.Context) PeersReport {
 		}
 		return c.verifyOwnURL(ctx, url, live.ClusterID.String(), own.ID)
 	}) {
-		if report.Unverified = cmp.Or(report.Unverified, shortReason(err)); err == nil {
+		report.Unverified = cmp.Or(report.Unverified, shortReason(err))
+		if err == nil {
 			report.Verified = append(report.Verified, urls[i])
 		}
 	}

@@ -181,7 +181,8 @@ func (a *Agent) load() (*Config, Identity, error) {
 	if err != nil {
 		return nil, Identity{}, err
 	}
-	if c.loginDir = a.LoginDir; c.Etcd == nil {
+	c.loginDir = a.LoginDir
+	if c.Etcd == nil {
 		c.Etcd = map[string]any{}
 	}
 	maps.Copy(c.Etcd, a.Options)

@@ -58,7 +58,8 @@ func Trim(in any) (any, error) {
 		}
 	case *v1alpha1.Etcd:
 		o.Spec.Pod, o.Spec.NetworkPolicy, o.Spec.Service, o.Spec.Storage.PVCMetadata = nil, nil, nil, nil
-		if o.Status.Options.Verified = nil; o.Spec.Etcd != nil {
+		o.Status.Options.Verified = nil
+		if o.Spec.Etcd != nil {
 			o.Spec.Etcd.Options = nil
 			if auth := o.Spec.Etcd.Auth; auth != nil {
 				auth.Users = nil

@@ -58,7 +58,8 @@ func ownDisplacement(pod *corev1.Pod) (e state.Event) {
 	e.Reason, e.Note = pod.Status.Reason, pod.Status.Message
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue {
-			if e.At = c.LastTransitionTime.Time; c.Reason == corev1.PodReasonPreemptionByScheduler {
+			e.At = c.LastTransitionTime.Time
+			if c.Reason == corev1.PodReasonPreemptionByScheduler {
 				e.Reason, e.Note = state.ReasonPreempted, c.Message
 			}
 		}

@@ -149,12 +149,14 @@ func countLosses(s *state.Observed) (l losses) {
 		case d.State == v1alpha1.DiskLog:
 			l.intact = append(l.intact, d.Name)
 		case d.State == v1alpha1.DiskDamaged:
-			if l.damaged = append(l.damaged, d.Name); pod != nil && AgentResult(pod).Cause == agent.CauseCheckFailed {
+			l.damaged = append(l.damaged, d.Name)
+			if pod != nil && AgentResult(pod).Cause == agent.CauseCheckFailed {
 				l.unverified = append(l.unverified, d.Name)
 			}
 		case d.State != v1alpha1.DiskUnknown:
 		case pod != nil && IsOnLostNode(s, pod):
-			if l.gone = append(l.gone, d.Name); !slices.Contains(l.nodes, pod.Spec.NodeName) {
+			l.gone = append(l.gone, d.Name)
+			if !slices.Contains(l.nodes, pod.Spec.NodeName) {
 				l.nodes = append(l.nodes, pod.Spec.NodeName)
 			}
 		case slices.Contains(s.Mountable, d.Name),

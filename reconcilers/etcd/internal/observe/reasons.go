@@ -140,7 +140,8 @@ func markFailingReads(s *state.Observed) {
 	for i := range s.SetReplicas() {
 		if m, _ := s.Member(i); diagnose.FailsReads(s, i) && !s.Etcd.Status.Repair.DataDisputed {
 			listed := &s.View.Members[slices.IndexFunc(s.View.Members, func(other guard.Member) bool { return other.ID == m.ID })]
-			if listed.Healthy = false; !guard.CountOf(s.View.Members).Quorate() {
+			listed.Healthy = false
+			if !guard.CountOf(s.View.Members).Quorate() {
 				listed.Healthy = m.Healthy
 			}
 		}

@@ -153,7 +153,8 @@ func withMutationsOf(old, pod *corev1.Pod) *corev1.Pod {
 	out.Spec.InitContainers = withResourcesOf(old.Spec.InitContainers, out.Spec.InitContainers)
 	out.Spec.Containers = withResourcesOf(old.Spec.Containers, out.Spec.Containers)
 	out.Spec.Overhead, out.Spec.Tolerations = old.Spec.Overhead, append(out.Spec.Tolerations, old.Spec.Tolerations...)
-	if out.Spec.PriorityClassName = cmp.Or(out.Spec.PriorityClassName, old.Spec.PriorityClassName); out.Spec.PriorityClassName == old.Spec.PriorityClassName {
+	out.Spec.PriorityClassName = cmp.Or(out.Spec.PriorityClassName, old.Spec.PriorityClassName)
+	if out.Spec.PriorityClassName == old.Spec.PriorityClassName {
 		out.Spec.Priority = old.Spec.Priority
 	}
 	return out

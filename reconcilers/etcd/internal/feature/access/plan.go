@@ -76,7 +76,8 @@ func planRoot(is cluster, password rootPassword, tokenKeyHash string) (s step) {
 	}
 	switch {
 	case !is.enabled: // Anybody may have created root, and one that was created without a password cannot get one.
-		if s.event = "Enabled authentication."; is.hasUser(login.User) {
+		s.event = "Enabled authentication."
+		if is.hasUser(login.User) {
 			s.add(etcdclient.AuthChange{Operation: etcdclient.DeleteUser, User: login.User})
 		}
 		s.add(etcdclient.AuthChange{Operation: etcdclient.AddUser, User: login.User, Password: password.value})

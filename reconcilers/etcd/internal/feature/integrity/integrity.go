@@ -193,7 +193,8 @@ func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
 	finding := guard.JudgeData(samples, guard.CountOf(s.View.Members).Voters, historyOf(s))
 	rememberRevisions(s, last, samples)
 	suspected, agreed := last.suspected, finding.Identical || len(finding.Confirmed) > 0
-	if last.suspected = nil; finding.Identical {
+	last.suspected = nil
+	if finding.Identical {
 		last.hashedAt = s.Clock.Now()
 	}
 	recordIndependent(s, last, &r.Out.Status.Repair, finding.Confirmed)

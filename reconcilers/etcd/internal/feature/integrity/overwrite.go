@@ -66,7 +66,8 @@ func hasAnyOf(group v1alpha1.DataGroup, ids []v1alpha1.HexID) bool {
 
 // recordOverwrite must be called before the dispute is ended.
 func recordOverwrite(s *state.Observed, found *v1alpha1.RepairStatus) {
-	if found.OverwrittenDispute = found.DisputedSince; found.DisputedSince.IsZero() { // An earlier release did not record it.
+	found.OverwrittenDispute = found.DisputedSince
+	if found.DisputedSince.IsZero() { // An earlier release did not record it.
 		found.OverwrittenDispute = s.Now()
 	}
 }

@@ -112,7 +112,8 @@ func nextCompaction(ctx context.Context, conn remote.Comparer, last *Memory, res
 		return noHash, err
 	}
 	next := last.unhashedCompaction
-	if last.unhashedCompaction = noHash; restarted {
+	last.unhashedCompaction = noHash
+	if restarted {
 		next = noHash
 	} else if current != last.compaction {
 		last.unhashedCompaction = current

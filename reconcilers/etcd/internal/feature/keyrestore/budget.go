@@ -42,7 +42,8 @@ func (b *budget) reserve(ctx context.Context, bytes int64) error {
 			return err
 		}
 	}
-	if b.spent += bytes; b.spent > b.room {
+	b.spent += bytes
+	if b.spent > b.room {
 		return b.errFull(bytes)
 	}
 	return nil

@@ -95,7 +95,8 @@ func (r *Reconciler) awaitDefragmentation() {
 	switch {
 	case ordinal >= s.Replicas(), s.View != nil && m.ID != before.ID:
 	case m.Healthy && pod != nil && pod.UID != r.Memory.evictedPod && conditions.IsPodReady(pod):
-		if r.Memory.defragmentsOnline = m.DatabaseSize >= before.DatabaseSize; !r.Memory.defragmentsOnline {
+		r.Memory.defragmentsOnline = m.DatabaseSize >= before.DatabaseSize
+		if !r.Memory.defragmentsOnline {
 			r.reportDefragmented(*before, r.Memory.evictedAt)
 		}
 	case s.Clock.Since(r.Memory.evictedAt) < s.ProgressDeadline():

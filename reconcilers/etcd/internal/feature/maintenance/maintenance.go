@@ -91,7 +91,8 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 		return nil
 	}
 	full := len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
-	if memory.fullSize = max(memory.fullSize, largestMember(s).DatabaseSize); !full {
+	memory.fullSize = max(memory.fullSize, largestMember(s).DatabaseSize)
+	if !full {
 		memory.fullSize = 0
 	}
 	// A rolling update goes first, because it may raise the quota. A full database does not wait for one that is blocked.
@@ -104,7 +105,8 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 	} else if memory.sparseSince.IsZero() {
 		memory.sparseSince = s.Clock.Now()
 	}
-	if memory.Failure = ""; !full {
+	memory.Failure = ""
+	if !full {
 		memory.refreshedAt, memory.analyzedAt, memory.Contents, memory.analysis = time.Time{}, time.Time{}, "", nil
 		if !worthwhile || !isTimeToDefragment(s, memory.sparseSince) || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity.InProgress {
 			return nil

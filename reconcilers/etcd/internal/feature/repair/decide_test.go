@@ -41,7 +41,8 @@ func TestDecide(t *testing.T) {
 	} {
 		tt.facts.deadline = late
 		got := decide(tt.facts)
-		if got.text = ""; got != tt.want {
+		got.text = ""
+		if got != tt.want {
 			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
 		}
 	}

@@ -56,7 +56,8 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 		absent = append(absent, entry)
 		r.Memory.hasFreeNode = hasFreeNode
 	}
-	if status.AbsentNodes = absent; len(ordinals) > 0 {
+	status.AbsentNodes = absent
+	if len(ordinals) > 0 {
 		r.Memory.nodesListedAt = s.Clock.Now()
 	}
 	return nil

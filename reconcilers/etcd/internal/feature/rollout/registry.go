@@ -39,8 +39,10 @@ func (r *Registry) claim(etcd types.NamespacedName, request rolloutRequest, veri
 	if r.claims == nil {
 		r.claims = claims{}
 	}
-	if r.claims[etcd] = d.claimed; len(d.claimed) == 0 {
+	if len(d.claimed) == 0 {
 		delete(r.claims, etcd)
+	} else {
+		r.claims[etcd] = d.claimed
 	}
 	return d
 }

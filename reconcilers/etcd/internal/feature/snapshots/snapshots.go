@@ -63,7 +63,8 @@ func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 			skipped = append(skipped, why)
 		}
 	}
-	if request.Done = !r.Out.ChangesHeld; request.Done && len(skipped) > 0 {
+	request.Done = !r.Out.ChangesHeld
+	if request.Done && len(skipped) > 0 {
 		r.Out.Warn(v1alpha1.EventSnapshotSkipped, fmt.Sprintf("Continuing with %s without a snapshot. %s", change, strings.Join(skipped, " ")))
 	}
 	return r.Out.WriteStatus(ctx)

@@ -90,7 +90,8 @@ func templateRelease(s *state.Observed) guard.Release {
 
 // holdRelease keeps the current release in the template. A hibernating Etcd wakes with what it ran.
 func (r *Reconciler) holdRelease(why string) {
-	if r.Out.ReleaseHeld = true; r.State.Replicas() > 0 {
+	r.Out.ReleaseHeld = true
+	if r.State.Replicas() > 0 {
 		r.Out.AwaitRolling(why)
 	}
 }
