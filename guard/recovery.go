@@ -186,7 +186,7 @@ func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 // VotersKept is VotersLeft for the own and the foreign members that an operation gives up.
 func VotersKept(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) (left, voters int) {
 	for _, m := range e.Status.ForeignMembers {
-		if m.Role == v1alpha1.RoleVoter && !hasAbandonedMembers(e) && !slices.Contains(order.WithoutForeign, m.ID) {
+		if m.Role == v1alpha1.RoleVoter && !HasAbandonedMembers(e) && !slices.Contains(order.WithoutForeign, m.ID) {
 			left++
 		}
 	}
@@ -210,7 +210,7 @@ func ownVotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 			lost = append(lost, d.Name)
 		}
 	}
-	if voters = len(names); hasAbandonedMembers(e) { // An older manager has not recorded those as foreign.
+	if voters = len(names); HasAbandonedMembers(e) { // An older manager has not recorded those as foreign.
 		names = slices.DeleteFunc(slices.Compact(names), RecoveryPlan{Members: disksOf(e)}.lacks)
 	}
 	return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) })), voters

@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/shell"
 )
 
 // OwnVotersNeeded returns how many of its voters one side of a shared cluster has to keep available. The sides cannot
@@ -107,8 +106,8 @@ func HasDuplicateNames(members []v1alpha1.EtcdMember) bool {
 	return false
 }
 
-// hasAbandonedMembers reports whether the other members of a shared cluster went with their Etcd.
-func hasAbandonedMembers(e *v1alpha1.Etcd) bool {
+// HasAbandonedMembers reports whether the other members of a shared cluster went with their Etcd.
+func HasAbandonedMembers(e *v1alpha1.Etcd) bool {
 	shared := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionClusterShared)
 	return shared != nil && shared.Reason == v1alpha1.ReasonMembersAbandoned
 }
@@ -165,7 +164,7 @@ func (p RecoveryPlan) otherSideObstacle(e *v1alpha1.Etcd, order v1alpha1.EtcdOpe
 	case len(answering) > 0:
 		return sharesItsCluster + "These members still answer: " + DescribeForeign(e, answering) +
 			". Bring the missing members back if you can. Otherwise, stop all members of one side, and recover the other side."
-	case hasAbandonedMembers(e) && !isJoining(e): // The deletion of their Etcd has given them up.
+	case HasAbandonedMembers(e) && !isJoining(e): // The deletion of their Etcd has given them up.
 		return ""
 	case len(all) == 0, p.hasUnidentifiedMembers(e):
 		return sharesItsCluster + "The status does not identify those members. Upgrade Quorate and its CRDs, " +
@@ -173,13 +172,11 @@ func (p RecoveryPlan) otherSideObstacle(e *v1alpha1.Etcd, order v1alpha1.EtcdOpe
 	case slices.ContainsFunc(all, func(id v1alpha1.HexID) bool { return !slices.Contains(order.WithoutForeign, id) }):
 		return sharesItsCluster + "Only if all of them are lost for good and powered off, give them up with --without-foreign " +
 			JoinIDs(all) + " (spec.withoutForeign)."
-	case len(unchecked) > 0 && e.Annotations[v1alpha1.AnnotationSkipRestartCheck] != "true":
-		waive := shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name,
-			v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite")
+	case len(unchecked) > 0 && !AreChecksWaived(e):
 		return fmt.Sprintf("No agent could check whether these members still answer: %s. That takes a running pod with its data and an agent of "+
 			"this release. The check also fails while DNS does not respond, or another server answers at a member's address. "+
 			"If you are sure that they are powered off, waive the check with %q, and remove that annotation afterwards.",
-			DescribeForeign(e, unchecked), waive)
+			DescribeForeign(e, unchecked), WaiveCommand(e))
 	}
 	return ""
 }

@@ -59,7 +59,7 @@ func isInService(s *state.Observed, ordinal int) bool {
 
 // wantsSuccessors is false during hibernation and deletion, and if a person has waived the check.
 func wantsSuccessors(s *state.Observed) bool {
-	return s.Replicas() > 0 && s.DeletedAt() == nil && !s.AreChecksWaived()
+	return s.Replicas() > 0 && s.DeletedAt() == nil && !guard.AreChecksWaived(s.Etcd)
 }
 
 // RestartObstacle returns nil if a pod may be restarted now. It reports nothing.
@@ -184,7 +184,7 @@ func (a *Actor) check(action, template string, run func() error) *Obstacle {
 	}
 	a.checked[key] = &Obstacle{Cause: last.cause, Text: fmt.Sprintf("Waiting to %s, because a new pod might not start: %s "+
 		"Quorate continues once that is fixed. To continue without this check, run: %s",
-		action, last.cause, s.WaiveCommand())}
+		action, last.cause, guard.WaiveCommand(s.Etcd))}
 	return a.checked[key]
 }
 

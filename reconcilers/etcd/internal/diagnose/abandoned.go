@@ -13,14 +13,9 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-func hasAbandonedMembers(s *state.Observed) bool {
-	c := s.Condition(v1alpha1.ConditionClusterShared)
-	return c != nil && c.Reason == v1alpha1.ReasonMembersAbandoned
-}
-
 // foreignToGiveUp returns the members that an advised command names. Abandoned members need no flag, which an older CLI would reject.
 func foreignToGiveUp(s *state.Observed) []v1alpha1.HexID {
-	if hasAbandonedMembers(s) && s.JoiningSource() == nil {
+	if guard.HasAbandonedMembers(s.Etcd) && s.JoiningSource() == nil {
 		return nil
 	}
 	return guard.ForeignIDs(s.Etcd, v1alpha1.MemberUnreachable, v1alpha1.MemberReachabilityUnknown)

@@ -132,7 +132,7 @@ func Quorum(s *state.Observed, hadQuorum bool) metav1.Condition {
 		return noQuorum("All members of this Etcd have been removed from the cluster")
 	case IsAccessDenied(s) && s.HasReadyPod():
 		return quorate(metav1.ConditionTrue, v1alpha1.ReasonQuorate, "A pod is ready, which requires a quorum. The members' health is unknown, because etcd denies Quorate access")
-	case hasAbandonedMembers(s):
+	case guard.HasAbandonedMembers(s.Etcd):
 		return noQuorum(AbandonedMembers(s))
 	case s.ViewErr != nil:
 		return noQuorum(NoMemberList(s))

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -129,12 +130,12 @@ func decide(s *state.Observed, e evidence) Result {
 		text = fmt.Sprintf("%s The agent of %s has not checked it either: %s Allow that pod to run beside the members.", noPod, e.founder, e.agent.describe())
 	}
 	switch {
-	case s.AreChecksWaived():
+	case guard.AreChecksWaived(s.Etcd):
 		return Result{Passed, fmt.Sprintf("The annotation %s waives the check of the object store.", v1alpha1.AnnotationSkipRestartCheck)}
 	case e.agent.state == starting && verdict == Waiting: // Nobody has to act yet.
 		return Result{Waiting, fmt.Sprintf("%s The agent of %s is checking it instead.", noPod, e.founder)}
 	}
-	return Result{verdict, text + " You can waive this check (" + s.WaiveCommand() + ")."}
+	return Result{verdict, text + " You can waive this check (" + guard.WaiveCommand(s.Etcd) + ")."}
 }
 
 // describe returns the cause as the end of a sentence. A tenant's pod can make a cause long.

@@ -38,9 +38,9 @@ func (r *Reconciler) SourceProblem(ctx context.Context, source *etcdclient.View)
 	case last.differs:
 		return "Its members have different data. Find the wrong member with etcdctl endpoint hashkv --cluster, and replace it. " +
 			"If the existing cluster is an Etcd, follow its status instead."
-	case last.failure != "" && !s.AreChecksWaived():
+	case last.failure != "" && !guard.AreChecksWaived(s.Etcd):
 		return fmt.Sprintf("Quorate cannot compare the data of its members (%s), and will retry. "+
-			"To join without this check, run %q, and remove that annotation once the pods have started.", last.failure, s.WaiveCommand())
+			"To join without this check, run %q, and remove that annotation once the pods have started.", last.failure, guard.WaiveCommand(s.Etcd))
 	}
 	return ""
 }

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/member/seed"
@@ -51,7 +52,7 @@ func (c checks) checkNodes(ctx context.Context) replacing.Result {
 		switch {
 		case diagnose.IsOnLostNode(s, pod), err == nil && !isReady:
 			lost = append(lost, pod)
-		case s.AreChecksWaived():
+		case guard.AreChecksWaived(s.Etcd):
 		case err != nil:
 			return c.inconclusive("Quorate cannot read the members' Nodes: " + conditions.OneLine(err))
 		case c.isSilent(ctx, i):
@@ -112,10 +113,10 @@ func heldByFinalizers(pod *corev1.Pod) replacing.Result {
 
 // inconclusive is the result of a check that could not be made. It has not passed, but a person can waive it.
 func (c checks) inconclusive(cause string) replacing.Result {
-	if c.State.AreChecksWaived() {
+	if guard.AreChecksWaived(c.State.Etcd) {
 		return done
 	}
-	cause += ". You can waive this check (" + c.State.WaiveCommand() + ")"
+	cause += ". You can waive this check (" + guard.WaiveCommand(c.State.Etcd) + ")"
 	return stalled(v1alpha1.ReasonRestoreWaits, "Waiting to stop the members, because "+cause+".", cause)
 }
 

@@ -190,7 +190,7 @@ func factsOf(s *state.Observed, ordinal int, hasFreeNode bool) facts {
 	f := facts{
 		name: pod.Name, unlisted: !listed, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
 		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal), hold: diagnose.ReplaceHold(s, ordinal),
-		expectsNode: s.AreChecksWaived(), waiveCommand: s.WaiveCommand(),
+		expectsNode: guard.AreChecksWaived(s.Etcd), waiveCommand: guard.WaiveCommand(s.Etcd),
 	}
 	f.needsThisLeader = m.Learner && isLeadershipHeldByDispute(s)
 	starts := []time.Time{since, pod.CreationTimestamp.Time}

@@ -1,0 +1,18 @@
+package guard
+
+import (
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
+)
+
+// AreChecksWaived reports whether a person has allowed the controller to continue although a check has not passed.
+// See [v1alpha1.AnnotationSkipRestartCheck] for the checks that can be waived.
+func AreChecksWaived(e *v1alpha1.Etcd) bool {
+	return e.Annotations[v1alpha1.AnnotationSkipRestartCheck] == "true"
+}
+
+// WaiveCommand returns the kubectl command that makes AreChecksWaived true.
+func WaiveCommand(e *v1alpha1.Etcd) string {
+	return shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name,
+		v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite")
+}
