@@ -29,30 +29,34 @@ func AskVoters(ctx context.Context, client *dial.HTTPClient, address string) (re
 }
 
 func (a *Agent) reportVoters(ctx context.Context) VotersReport {
-	voters, foreign, err := a.readVoters(ctx)
+	report, err := a.readVoters(ctx)
 	if err != nil {
 		a.Log.Info("cannot read the voters from the log", "because", err)
+		return VotersReport{Name: a.Name}
 	}
-	return VotersReport{Name: a.Name, Voters: voters, Foreign: foreign}
+	return report
 }
 
 // readVoters may fail while etcd writes to its WAL, which a member without a quorum rarely does.
-func (a *Agent) readVoters(ctx context.Context) ([]uint64, []ForeignMember, error) {
+func (a *Agent) readVoters(ctx context.Context) (VotersReport, error) {
 	c, _, err := a.load()
 	if err != nil {
-		return nil, nil, err
+		return VotersReport{}, err
 	}
 	self := rejoin.ReadDisk(c.DataDir).MemberID
 	history, err := rejoin.ReadHistory(ctx, c.DataDir, self, false)
 	if err != nil {
-		return nil, nil, err
+		return VotersReport{}, err
 	}
 	last, err := readRaftSnapshot(c.DataDir, history.Snapshot)
 	if err != nil {
-		return nil, nil, err
+		return VotersReport{}, err
 	}
-	foreign := c.checkForeign(ctx, net.DefaultResolver, a.Name, self, loggedPeerURLs(last, history))
-	return votersAfter(last.GetMetadata().GetConfState().GetVoters(), history), foreign, nil
+	return VotersReport{
+		Name:    a.Name,
+		Voters:  votersAfter(last.GetMetadata().GetConfState().GetVoters(), history),
+		Foreign: c.checkForeign(ctx, net.DefaultResolver, a.Name, self, loggedPeerURLs(last, history)),
+	}, nil
 }
 
 // votersAfter applies the later changes to the voters of the last snapshot. It ignores the commit index, which etcd records late.
