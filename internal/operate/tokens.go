@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd/login"
 )
 
-// warnOfStaleTokens names the users whose clients must log in again, because a restore sets all users anew.
+// warnOfStaleTokens names the users whose clients must log in again, because a restore recreates all users.
 func (p *EtcdPlan) warnOfStaleTokens(e *v1alpha1.Etcd) {
 	if e.Spec.Etcd == nil || e.Spec.Etcd.Auth == nil || e.Spec.Etcd.Auth.Disabled {
 		return
