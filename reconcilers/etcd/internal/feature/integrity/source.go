@@ -40,7 +40,8 @@ func (r *Reconciler) SourceProblem(ctx context.Context, source *etcdclient.View)
 			"If the existing cluster is an Etcd, follow its status instead."
 	case last.failure != "" && !guard.AreChecksWaived(s.Etcd):
 		return fmt.Sprintf("Quorate cannot compare the data of its members (%s), and will retry. "+
-			"To join without this check, run %q, and remove that annotation once the pods have started.", last.failure, guard.WaiveCommand(s.Etcd))
+			"To join without this check, run %q, and remove that annotation once the pods have started.",
+			last.failure, guard.WaiveCommand(s.Etcd))
 	}
 	return ""
 }
