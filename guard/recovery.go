@@ -39,7 +39,8 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 			kept = append(kept, d)
 		}
 	}
-	if p.Blocked = p.unfit(e, order); p.Blocked != "" {
+	p.Blocked = p.unfit(e, order)
+	if p.Blocked != "" {
 		return p
 	}
 	if len(kept) == 0 {
@@ -49,7 +50,8 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 	}
 	best := slices.MaxFunc(kept, compareDisks)
 	if order.Kind == v1alpha1.OperationRecoverQuorum {
-		if p.Blocked = p.unrecoverable(e, order, best); p.Blocked == "" {
+		p.Blocked = p.unrecoverable(e, order, best)
+		if p.Blocked == "" {
 			best, p.Blocked = survivorOf(e, kept)
 		}
 	} else {
@@ -136,7 +138,8 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 	case s.ClusterID == "":
 		return "The Etcd has never formed a cluster. To start from a backup, create the Etcd with target: {latest: true} in spec.etcd.restoreFrom."
 	case order.ClusterID != "" && order.ClusterID != s.ClusterID:
-		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. The operation may have run already.", order.ClusterID, s.ClusterID)
+		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. "+
+			"The operation may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
 	case stranger >= 0:
@@ -183,7 +186,7 @@ func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 // VotersKept is VotersLeft for the own and the foreign members that an operation gives up.
 func VotersKept(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) (left, voters int) {
 	for _, m := range e.Status.ForeignMembers {
-		if m.Role == v1alpha1.RoleVoter && !hasAbandonedMembers(e) && !slices.Contains(order.WithoutForeign, m.ID) {
+		if m.Role == v1alpha1.RoleVoter && !HasAbandonedMembers(e) && !slices.Contains(order.WithoutForeign, m.ID) {
 			left++
 		}
 	}
@@ -207,7 +210,7 @@ func ownVotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 			lost = append(lost, d.Name)
 		}
 	}
-	if voters = len(names); hasAbandonedMembers(e) { // An older manager has not recorded those as foreign.
+	if voters = len(names); HasAbandonedMembers(e) { // An older manager has not recorded those as foreign.
 		names = slices.DeleteFunc(slices.Compact(names), RecoveryPlan{Members: disksOf(e)}.lacks)
 	}
 	return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) })), voters

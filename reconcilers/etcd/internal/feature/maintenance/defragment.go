@@ -95,11 +95,13 @@ func (r *Reconciler) awaitDefragmentation() {
 	switch {
 	case ordinal >= s.Replicas(), s.View != nil && m.ID != before.ID:
 	case m.Healthy && pod != nil && pod.UID != r.Memory.evictedPod && conditions.IsPodReady(pod):
-		if r.Memory.defragmentsOnline = m.DatabaseSize >= before.DatabaseSize; !r.Memory.defragmentsOnline {
+		r.Memory.defragmentsOnline = m.DatabaseSize >= before.DatabaseSize
+		if !r.Memory.defragmentsOnline {
 			r.reportDefragmented(*before, r.Memory.evictedAt)
 		}
 	case s.Clock.Since(r.Memory.evictedAt) < s.ProgressDeadline():
-		r.Out.AwaitRolling(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s", before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity.Text)))
+		r.Out.AwaitRolling(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s",
+			before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity.Text)))
 		return
 	}
 	r.Memory.Defragmenting, r.Memory.defragmentedAt = nil, s.Clock.Now()
