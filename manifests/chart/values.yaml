@@ -117,7 +117,7 @@ podAnnotations: {}
 topologySpreadConstraints: []
 # Annotations of the manager's ServiceAccount, such as eks.amazonaws.com/role-arn or
 # azure.workload.identity/client-id for a cloud identity. Azure also needs a label in podLabels.
-# See docs/operate/backup-stores.md for which backups can use that identity.
+# See docs/backup/stores.md for which backups can use that identity.
 serviceAccountAnnotations: {}
 
 # Additional flags of the manager and the webhook, such as --learner-grace=5m.

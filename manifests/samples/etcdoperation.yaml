@@ -1,5 +1,5 @@
 # CAUTION: this restores the Etcd "orders" from a snapshot. All writes made after the
-# snapshot are lost. See docs/etcd/restore.md.
+# snapshot are lost. See docs/restore/etcd.md.
 #
 # `quorate restore etcd` shows a plan first, and then creates the same object.
 apiVersion: quorate.dev/v1alpha1

@@ -1,6 +1,6 @@
 # CAUTION: this restores the cluster's etcd from a snapshot. All writes made after the
 # snapshot are lost, and the Kubernetes API is unavailable during the restore. See
-# docs/talos/restore.md.
+# docs/restore/talos.md.
 #
 # Creating it requires the RBAC verb "override" on the TalosCluster:
 #

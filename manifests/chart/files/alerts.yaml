@@ -144,7 +144,7 @@ groups:
       summary: Continuous backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} has a gap, to which no restore can return.
       runbook: Run quorate backup list to see what can be restored. The backup's RecordingGap and ChangesDamaged events give the cause, if known. Quorate takes a new snapshot by itself. A restarted manager may report a gap again.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/continuous-backup.md#gaps
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/continuous.md#gaps
   - alert: QuorateMergeFailed
     expr: max by (namespace, etcdbackup) (quorate_etcdbackup_merge_failed) == 1
     for: 30m
@@ -162,7 +162,7 @@ groups:
       summary: The store of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} lacks something that a restore needs.
       runbook: Check the backup's RestoreReady condition. Its message gives the cause and how to resolve it.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/backup-stores.md#check-that-a-restore-would-work
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/stores.md#check-that-a-restore-would-work
   - alert: QuorateRetentionFailed
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_retention_failed or quorate_talosetcdbackup_retention_failed or quorate_externaletcdbackup_retention_failed) == 1
     for: 30m
@@ -171,7 +171,7 @@ groups:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} takes snapshots, but its retention does not work.
       runbook: Check the backup's RetentionFailed condition. If the bucket is meant to refuse deletions, set spec.lifecycleExpirationDays (--lifecycle-expiration-days).
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/immutable-buckets.md#leave-expiry-to-a-lifecycle-rule
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/immutable-buckets.md#leave-expiry-to-a-lifecycle-rule
   - alert: QuorateSnapshotsExpiring
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_snapshots_expiring or quorate_talosetcdbackup_snapshots_expiring or quorate_externaletcdbackup_snapshots_expiring) == 1
     for: 30m
@@ -180,7 +180,7 @@ groups:
       summary: A lifecycle rule will soon delete snapshots of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} that no newer one replaces.
       runbook: The backup's SnapshotsExpiring condition names the snapshots and the date. Copy them elsewhere, or wake a hibernated Etcd for a new snapshot.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/immutable-buckets.md#what-the-rule-deletes
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/immutable-buckets.md#what-the-rule-deletes
   - alert: QuorateSnapshotsUnverified
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_unproved_snapshots or quorate_talosetcdbackup_unproved_snapshots or quorate_externaletcdbackup_unproved_snapshots) > 0
     for: 5m
@@ -189,7 +189,7 @@ groups:
       summary: The store of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} has snapshots that are unsigned or were modified.
       runbook: The backup's SnapshotsUnproved condition names the snapshots, which Quorate neither lists nor restores. If the backup's key has changed, put the old key back. Otherwise, find out who else writes to the bucket.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/backup-stores.md#encryption-and-signatures
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/encryption.md#encryption-and-signatures
   - alert: QuorateSnapshotsVanished
     expr: sum by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) ((last_over_time({__name__=~"quorate_.*backup_vanished_snapshots_total"}[1h]) > 0 unless last_over_time({__name__=~"quorate_.*backup_vanished_snapshots_total"}[1h]) == last_over_time({__name__=~"quorate_.*backup_vanished_snapshots_total"}[1d] offset 1h)) or increase(quorate_etcdbackup_vanished_snapshots_total[1h]) or increase(quorate_talosetcdbackup_vanished_snapshots_total[1h]) or increase(quorate_externaletcdbackup_vanished_snapshots_total[1h])) > 0
     for: 1m
@@ -198,7 +198,7 @@ groups:
       summary: Snapshots of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} have disappeared, and Quorate did not delete them.
       runbook: The backup's events name the snapshots. Check the bucket's lifecycle rules and its access log, and run quorate backup now.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/backup-stores.md#encryption-and-signatures
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/encryption.md#encryption-and-signatures
   - alert: QuorateConcurrentHistory
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) ({__name__=~"quorate_.*backup_concurrent_history"}) == 1
     for: 5m
@@ -207,7 +207,7 @@ groups:
       summary: Another cluster writes into the prefix of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }}.
       runbook: The backup's ConcurrentHistory condition names a snapshot of that cluster, which may be a restored copy. Stop the copy's backup.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/inspect.md#concurrent-histories
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/shared-prefix.md#concurrent-histories
   - alert: QuorateBackupCommandDown
     expr: >-
       max by (namespace, externaletcdbackup) (last_over_time(quorate_externaletcdbackup_failing{namespace="backup.run"}[1d]))
@@ -218,7 +218,7 @@ groups:
       summary: Prometheus no longer scrapes the command that runs backup {{ $labels.externaletcdbackup }}.
       runbook: Check the node, and the log of its unit or static pod. The alert ends after a day, even if the command is still down.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup-command.md#metrics-and-alerts
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/command.md#metrics-and-alerts
   # A command that dies before the end of its first cycle is scraped, but reports no failure.
   - alert: QuorateBackupCommandRestarting
     expr: >-
@@ -230,7 +230,7 @@ groups:
       summary: The command that runs backup {{ $labels.externaletcdbackup }} has restarted more than three times in an hour.
       runbook: Check the log of its unit or static pod, and whether it runs out of memory during a snapshot.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup-command.md#metrics-and-alerts
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/command.md#metrics-and-alerts
   - alert: QuorateExternalCertificateExpiring
     expr: max by (namespace, externaletcdbackup) (quorate_externaletcdbackup_certificate_expiring) == 1
     for: 15m
@@ -266,7 +266,7 @@ groups:
       summary: The store of backup {{ $labels.namespace }}/{{ $labels.talosetcdbackup }} has a restore marker that may be forged.
       runbook: Check the backup's MarkerUnproved event. Restores and member removals wait until you delete or adopt the marker. Find out who wrote it.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/talos/restore-offline.md#adopt-an-unsigned-marker
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/restore/talos-offline.md#adopt-an-unsigned-marker
   - alert: QuorateTalosNoQuorum
     expr: max by (namespace, taloscluster) (quorate_taloscluster_quorate) == 0
     for: 2m

@@ -68,7 +68,7 @@ func TestEmergencyPage(t *testing.T) {
 		p.deletePrefix("/orders/")
 		p.put("later")
 
-		withoutBackup := commandsOf(t, "docs/undo-deletion.md", "without-a-backup", 2)
+		withoutBackup := commandsOf(t, "docs/restore/undo-deletion.md", "without-a-backup", 2)
 		p.runExample(strings.Replace(withoutBackup[1], "snapshot.db", p.saveSnapshotFile(), 1), undoWith)
 
 		p.runExample(commands[0])

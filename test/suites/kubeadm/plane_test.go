@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	commandPage = "docs/backup-command.md"
-	backupPage  = "docs/control-plane-backup.md"
-	restorePage = "docs/control-plane-restore.md"
+	commandPage = "docs/backup/command.md"
+	backupPage  = "docs/backup/control-plane.md"
+	restorePage = "docs/restore/control-plane.md"
 
 	// limit bounds each wait.
 	limit     = 150 * time.Second

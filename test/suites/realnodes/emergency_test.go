@@ -87,7 +87,7 @@ func writeSome(t *testing.T, e realnode.Etcd) *realnode.Writer {
 }
 
 func TestManualOfLostQuorum(t *testing.T) {
-	commands, _ := examples(t, "docs/etcd/recover-quorum.md")
+	commands, _ := examples(t, "docs/restore/recover-quorum.md")
 	if len(commands) != 3 {
 		t.Fatalf("the page has other commands than this test runs: %q", commands)
 	}
@@ -135,7 +135,7 @@ func TestManualOfLostQuorum(t *testing.T) {
 }
 
 func TestManualOfRestore(t *testing.T) {
-	commands, objects := examples(t, "docs/etcd/restore.md")
+	commands, objects := examples(t, "docs/restore/etcd.md")
 	if len(objects) != 1 {
 		t.Fatalf("the page has %d manifests, want one", len(objects))
 	}
@@ -144,7 +144,7 @@ func TestManualOfRestore(t *testing.T) {
 	startStore(t)
 	// The page's store and Secrets are the reader's own, and so is the name of the snapshot.
 	own := []string{"https://s3.example.com", "http://store.default.svc:7070", "{name: orders-identity}", "{name: vault}", "{name: store}", "{name: vault}"}
-	_, backups := examples(t, "docs/etcd/backup.md")
+	_, backups := examples(t, "docs/backup/etcd.md")
 	t.Cleanup(func() { kubectlLater(t, "delete", "--ignore-not-found", "etcdbackup/orders-hourly") })
 	kubectlInput(t, strings.NewReplacer(own...).Replace(backups[0]), "apply", "-f", "-")
 	typeLine(t, "quorate backup now orders-hourly")

@@ -27,7 +27,7 @@ import (
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
-// backupPage follows docs/control-plane-backup.md and docs/control-plane-restore.md in one working directory.
+// backupPage follows docs/backup/control-plane.md and docs/restore/control-plane.md in one working directory.
 type backupPage struct {
 	*testing.T
 	backup, restore manual.Page
@@ -38,9 +38,9 @@ type backupPage struct {
 
 // followBackupPage creates the ExternalEtcdBackup.
 func followBackupPage(t *testing.T) backupPage {
-	backup, err := manual.Read(shared.Root(), "docs/control-plane-backup.md")
+	backup, err := manual.Read(shared.Root(), "docs/backup/control-plane.md")
 	must(t, err)
-	restore, err := manual.Read(shared.Root(), "docs/control-plane-restore.md")
+	restore, err := manual.Read(shared.Root(), "docs/restore/control-plane.md")
 	must(t, err)
 	etcd := shared.ControlPlaneEtcd()
 	p := backupPage{

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/test/harness/manual"
 )
 
-// The commands of docs/undo-deletion.md bring back a deleted prefix, and a writer hardly notices.
+// The commands of docs/restore/undo-deletion.md bring back a deleted prefix, and a writer hardly notices.
 func TestManualOfUndoingADeletion(t *testing.T) {
 	const keys, maxPause = 10_000, 500 * time.Millisecond
 	e := orders(t)
@@ -60,7 +60,7 @@ spec: {etcdRef: {name: orders}, schedule: "@weekly", `+strings.Replace(store, "s
 	goesOn(t, w, 20)
 	deletionPause := w.LongestPause()
 
-	page, err := manual.Read(shared.Root(), "docs/undo-deletion.md")
+	page, err := manual.Read(shared.Root(), "docs/restore/undo-deletion.md")
 	must(t, err)
 	var commands []string
 	for _, block := range page.Blocks {
