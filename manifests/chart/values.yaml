@@ -1,4 +1,5 @@
-# The defaults work on any cluster. See docs/operate/install.md for when to change them.
+# Set the image, because none is published. Some clusters need other values too, such as those with OpenShift, a proxy,
+# no worker nodes, or an API server that cannot reach pods. See docs/operate/install.md.
 
 # The manager image. It also contains the agent that runs in each member pod.
 image:

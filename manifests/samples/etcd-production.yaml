@@ -37,6 +37,7 @@ metadata:
 spec:
   etcdRef: {name: payments}
   schedule: "@hourly"
+  compression: zstd
   # Without keep, only the last 48 snapshots are retained.
   keep: {daily: 7, weekly: 4, monthly: 6}
   # Also records the changes between snapshots.

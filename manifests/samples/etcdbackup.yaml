@@ -3,7 +3,7 @@
 # Create the two Secrets first. Keep a copy of identity.txt outside the cluster, because
 # snapshots cannot be restored without it.
 #
-#   age-keygen -o identity.txt
+#   quorate backup keygen identity.txt
 #   kubectl create secret generic orders-identity --from-file=identity=identity.txt
 #   kubectl create secret generic store --from-literal=accessKeyID=... --from-literal=secretAccessKey=...
 apiVersion: quorate.dev/v1alpha1
@@ -13,6 +13,7 @@ metadata:
 spec:
   etcdRef: {name: orders}
   schedule: "@hourly"
+  compression: zstd
   identityRef: {name: orders-identity}
   objectStore:
     endpoint: https://s3.example.com

@@ -4,7 +4,7 @@
 # certificate gives full access to etcd. Keep a copy of identity.txt outside the cluster, because
 # snapshots cannot be restored without it.
 #
-#   age-keygen -o identity.txt
+#   quorate backup keygen identity.txt
 #   kubectl create secret generic control-plane-identity --from-file=identity=identity.txt
 #   kubectl create secret generic store --from-literal=accessKeyID=... --from-literal=secretAccessKey=...
 #   kubectl create secret generic etcd-client --from-file=ca.crt --from-file=tls.crt --from-file=tls.key
@@ -16,6 +16,7 @@ spec:
   endpoints: ["https://192.0.2.10:2379"]
   credentialsRef: {name: etcd-client}
   schedule: "@hourly"
+  compression: zstd
   continuous: {}
   identityRef: {name: control-plane-identity}
   objectStore:

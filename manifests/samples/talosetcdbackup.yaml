@@ -14,6 +14,7 @@ spec:
     name: factory
   # A five-field cron expression in UTC, or @hourly, @daily or @weekly.
   schedule: "5 * * * *"
+  compression: zstd
   # The number of snapshots to keep. The oldest are deleted first.
   retention: 48
   objectStore:

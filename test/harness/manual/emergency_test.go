@@ -34,7 +34,7 @@ func TestEmergencyCommandsAreWithinReach(t *testing.T) {
 		"the-quorum-is-lost":         "quorate restore etcd orders --recover-quorum ",
 		"the-database-is-full":       "kubectl patch etcd ",
 		"backups-fail":               "quorate backup now ",
-		"talos-must-go-back-in-time": "quorate restore talos -n factory --to-time ",
+		"talos-must-go-back-in-time": "quorate restore talos -n factory --time ",
 	} {
 		t.Run(anchor, func(t *testing.T) {
 			if !strings.Contains(introduction, "(#"+anchor+")") {

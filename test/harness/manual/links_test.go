@@ -36,6 +36,9 @@ func resolve(from Page, link string) (file, anchor string) {
 	return path.Join(path.Dir(from.Path), file), anchor
 }
 
+// hasMoved reports whether a page only forwards the links of released alerts.
+func hasMoved(page Page) bool { return page.Anchors["this-page-has-moved"] }
+
 func TestLinksResolve(t *testing.T) {
 	pages := readPages(t)
 	for _, page := range pages {
@@ -44,8 +47,8 @@ func TestLinksResolve(t *testing.T) {
 			if file == "" {
 				continue
 			}
-			if _, err := os.Stat(filepath.Join(root, file)); err != nil {
-				t.Errorf("%s links to %s, which does not exist", page.Path, link)
+			if _, err := os.Stat(filepath.Join(root, file)); err != nil || hasMoved(pages[file]) {
+				t.Errorf("%s links to %s, which has moved or does not exist", page.Path, link)
 			} else if anchor != "" && !pages[file].Anchors[anchor] {
 				t.Errorf("%s links to %s, but %s has no such heading", page.Path, link, file)
 			}
@@ -69,22 +72,26 @@ func TestEveryAlertLinksToASection(t *testing.T) {
 	}
 }
 
-func TestREADMELinksToEveryPage(t *testing.T) {
+func TestIndexLinksToEveryPage(t *testing.T) {
 	pages := readPages(t)
-	readme := pages["README.md"]
-	delete(pages, readme.Path)
-	for _, link := range readme.Links {
-		file, _ := resolve(readme, link)
+	index := pages["docs/README.md"]
+	delete(pages, "README.md")
+	delete(pages, index.Path)
+	for _, link := range index.Links {
+		file, _ := resolve(index, link)
 		delete(pages, file)
 	}
-	for file := range pages {
-		t.Errorf("README.md does not link to %s", file)
+	for file, page := range pages {
+		if !hasMoved(page) {
+			t.Errorf("docs/README.md does not link to %s", file)
+		}
 	}
 }
 
 // Messages, samples and comments name pages too.
 func TestNamedPagesExist(t *testing.T) {
-	grep := exec.CommandContext(t.Context(), "git", "grep", "-IoE", `docs/[a-z/-]+\.md`, "--", ".", ":!test/checklist/checklist_test.go")
+	grep := exec.CommandContext(t.Context(), "git", "grep", "-IoE", `docs/[a-z/-]+\.md`, "--", ".",
+		":!test/checklist/checklist_test.go", ":!test/harness/manual/testdata")
 	grep.Dir = root
 	out, err := grep.Output()
 	if err != nil {
@@ -93,8 +100,8 @@ func TestNamedPagesExist(t *testing.T) {
 	pages := readPages(t)
 	for line := range strings.Lines(string(out)) {
 		file, named, _ := strings.Cut(strings.TrimSpace(line), ":")
-		if _, ok := pages[named]; !ok {
-			t.Errorf("%s names %s, which does not exist", file, named)
+		if page, ok := pages[named]; !ok || hasMoved(page) {
+			t.Errorf("%s names %s, which has moved or does not exist", file, named)
 		}
 	}
 }
