@@ -1,8 +1,8 @@
 {{- $etcd := include "quorate.runs" (list . "etcd") }}
 {{- $talos := include "quorate.runs" (list . "talos") }}
 {{- if or .Values.watchNamespaces (not $etcd) (not $talos) }}
-# An object that no controller serves gets no status, so its author is told at admission. The policy
-# only warns, because the object may be meant for a controller that is enabled later.
+# An object that no controller serves gets no status, so this policy warns its author at admission.
+# The policy does not deny, because the object may be meant for a controller that is enabled later.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
