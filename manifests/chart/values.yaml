@@ -1,4 +1,5 @@
-# The defaults work on any cluster. See docs/operate/install.md for when to change them.
+# Set the image, because none is published. Some clusters need other values too, such as those with OpenShift, a proxy,
+# no worker nodes, or an API server that cannot reach pods. See docs/operate/install.md.
 
 # The manager image. It also contains the agent that runs in each member pod.
 image:
@@ -117,7 +118,7 @@ podAnnotations: {}
 topologySpreadConstraints: []
 # Annotations of the manager's ServiceAccount, such as eks.amazonaws.com/role-arn or
 # azure.workload.identity/client-id for a cloud identity. Azure also needs a label in podLabels.
-# See docs/operate/backup-stores.md for which backups can use that identity.
+# See docs/backup/stores.md for which backups can use that identity.
 serviceAccountAnnotations: {}
 
 # Additional flags of the manager and the webhook, such as --learner-grace=5m.
