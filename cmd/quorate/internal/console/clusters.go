@@ -9,9 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/quorate/quorate/internal/base/format"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 // overview is the content of the first page, which lists all clusters with the most urgent first.
@@ -29,15 +30,15 @@ const maxDown = 5
 func (s *server) clusters(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	defer cancel()
-	var in inventory
-	namespace, lists := s.Namespace, []client.ObjectList{&in.etcds, &in.clusters, &in.machines, &in.backups, &in.operations, &in.etcdBackups, &in.external}
-	err := in.read(ctx, s.kube, namespace, lists...)
-	if namespace == "" && len(in.denied) == len(lists) {
+	var in report.Inventory
+	namespace := s.Namespace
+	err := in.ReadAll(ctx, s.kube, namespace)
+	if namespace == "" && apierrors.IsForbidden(err) {
 		namespace = s.DefaultNamespace
-		err = in.read(ctx, s.kube, namespace, lists...)
+		err = in.ReadAll(ctx, s.kube, namespace)
 	}
-	if len(in.denied) == len(lists) {
-		err = fmt.Errorf("%w. Start the console with -n and a namespace that you can access", in.denied[&in.etcds])
+	if apierrors.IsForbidden(err) {
+		err = fmt.Errorf("%w. Start the console with -n and a namespace that you can access", err)
 	}
 	if err != nil {
 		return nil, err
@@ -47,22 +48,14 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 	return &page{Template: "clusters", Body: o, Title: o.Headline, Live: true, data: o.Clusters}, nil
 }
 
-func overviewOf(in *inventory, find string) *overview {
+func overviewOf(in *report.Inventory, find string) *overview {
 	var all []*summary
-	for i := range in.etcds.Items {
-		all = append(all, summarizeEtcd(&in.etcds.Items[i], in))
+	for _, c := range in.Summaries() {
+		all = append(all, &summary{c})
 	}
-	for _, f := range in.byCluster() {
-		all = append(all, summarizeTalos(f))
-	}
-	managed := slices.Clone(all)
-	for i := range in.external.Items {
-		all = append(all, summarizeExternal(&in.external.Items[i]))
-	}
-	slices.SortFunc(all, func(a, b *summary) int {
-		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind))
-	})
-	o := &overview{Clusters: []*summary{}, Find: find, Unknown: in.unknown()}
+	slices.SortStableFunc(all, func(a, b *summary) int { return cmp.Compare(a.Urgency(), b.Urgency()) })
+	managed := slices.DeleteFunc(slices.Clone(all), func(c *summary) bool { return c.IsExternal })
+	o := &overview{Clusters: []*summary{}, Find: find, Unknown: in.Unknown()}
 	states := map[string]int{}
 	for _, c := range all {
 		word, _, _ := strings.Cut(c.State.Label, ",")
@@ -88,7 +81,7 @@ func overviewOf(in *inventory, find string) *overview {
 		o.Headline = o.Down[0].Name + " is not quorate"
 	case len(managed) == 0:
 		o.Headline = fmt.Sprintf("%d of %s backed up", states["backed up"], format.Count(len(all), "cluster is", "clusters are"))
-	case len(managed) == 1 && (states["quorate"] == 1 || managed[0].State == beingRestored):
+	case len(managed) == 1 && (states["quorate"] == 1 || managed[0].State == report.BeingRestored):
 		o.Headline = managed[0].Name + " is " + strings.ToLower(managed[0].State.Label)
 	case states["quorate"] == len(all):
 		o.Headline = fmt.Sprintf("All %d clusters are quorate", len(all))

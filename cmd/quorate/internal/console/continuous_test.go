@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate/report"
 	"github.com/quorate/quorate/internal/restore/plan"
 )
 
@@ -51,14 +52,16 @@ func TestImportedAndDerivedSnapshotsAreMarked(t *testing.T) {
 	for i := range others {
 		others[i].Time, others[i].Verified = metav1.Now(), new(metav1.Now())
 	}
-	if s.backup.Status.OtherSnapshots = others; !lastVerified(s.backup).IsZero() {
+	s.backup.Status.OtherSnapshots = others
+	s.save()
+	if body, _ := s.send(asJSON, "/", nil, http.StatusOK, "orders"); strings.Contains(body, "lastProvedBackup") {
 		t.Error("they count as the last backup")
 	}
 	talos := []v1alpha1.TalosEtcdBackup{{Status: s.backup.Status}}
 	if got := suggested(talos); got.Name != "" {
 		t.Errorf("%s is suggested", got.Name)
 	}
-	s.backup.Status.Snapshots = make([]v1alpha1.Snapshot, 2*maxRecent)
+	s.backup.Status.Snapshots = make([]v1alpha1.Snapshot, 2*report.MaxRecent)
 	s.save()
 	s.send(asHTML, "/etcds/shop/orders", nil, http.StatusOK, "<small>imported</small>", "/restore/hourly/imported", "<small>built by a restore</small>")
 }

@@ -5,15 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 func (s *server) etcd(r *http.Request) (*page, error) {
@@ -23,61 +22,40 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 	if err := s.kube.Get(ctx, keyOf(r), e); err != nil {
 		return nil, err
 	}
-	var in inventory
-	if err := in.read(ctx, s.kube, e.Namespace, &in.etcdBackups, &in.etcdOperations); err != nil {
+	var in report.Inventory
+	if err := in.Read(ctx, s.kube, e.Namespace, &in.EtcdBackups, &in.EtcdOperations); err != nil {
 		return nil, err
 	}
-	d := detailsOf(summarizeEtcd(e, &in), e.Status.Conditions, e.Status.Members)
+	d := detailsOf(report.SummarizeEtcd(e, &in))
 	d.Ledger, d.Facts = e.Status.RemovedMembers, []fact{{"Desired members", fmt.Sprint(ptr.Deref(e.Spec.Replicas, 0))}}
 	if space := e.Status.Space; space.Size != nil && space.InUse != nil && space.Quota != nil {
 		d.Facts = append(d.Facts, fact{"Database", fmt.Sprintf("%s of %s, %s in use", space.Size, space.Quota, space.InUse)})
 	}
-	for _, failed := range e.Status.LastErrors {
-		if failed.Code != v1alpha1.ErrListMembers || d.State != beingRestored { // The restore has stopped the members.
-			d.Conditions = append(d.Conditions, statusItem{state: state{warn, string(failed.Code)}, Text: failed.Description})
-		}
-	}
 	if guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum}).Blocked != "" {
 		d.Command = e.Status.RecoveryCommand
 	}
-	d.Unknown, d.Restores, d.Recovering = in.unknown(), in.operationsOf(e), e.Status.Recovery != nil
-	objects := []client.Object{e}
-	for _, b := range in.backupsOf(e) {
-		objects, d.Backups = append(objects, b), append(d.Backups, backupOf(b))
-	}
-	p := s.clusterPage(ctx, d, objects...)
+	d.Unknown, d.Restores, d.Recovering = in.Unknown(), operationItems(in.OperationsOf(e)), e.Status.Recovery != nil
+	p := s.clusterPage(ctx, d, e)
 	if why, found := strings.CutSuffix(d.Why, d.Command); found && d.Command != "" {
 		d.Why = why + "see " + quote("What to do") + " below."
 	}
 	return p, nil
 }
 
-func (in *inventory) backupsOf(e *v1alpha1.Etcd) (out []v1alpha1.Backup) {
-	for i := range in.etcdBackups.Items {
-		if b := &in.etcdBackups.Items[i]; b.Spec.EtcdRef.Name == e.Name && b.Namespace == e.Namespace {
-			out = append(out, b)
-		}
-	}
-	return out
-}
-
-// operationsOf returns an Etcd's newest operations. They need no page of their own, because the Kubernetes API
+// operationItems returns an Etcd's newest operations. They need no page of their own, because the Kubernetes API
 // stays available while they run.
-func (in *inventory) operationsOf(e *v1alpha1.Etcd) (out []statusItem) {
-	for _, op := range in.etcdOperations.Items {
-		n := statusItem{state: state{busy, operate.EtcdPhase(&op)}, Text: op.Status.Message, Since: op.CreationTimestamp.Time, Action: link{Text: op.Name}}
+func operationItems(newestFirst []*v1alpha1.EtcdOperation) (out []statusItem) {
+	for _, op := range newestFirst {
+		n := statusItem{State: report.Busy.State(operate.EtcdPhase(op)), Text: op.Status.Message, Since: op.CreationTimestamp.Time, Action: link{Text: op.Name}}
 		switch op.Status.Phase {
 		case v1alpha1.PhaseCompleted:
-			n.Severity = good
+			n.Severity = report.Good
 		case v1alpha1.PhasePaused:
-			n.Severity = warn
+			n.Severity = report.Warn
 		}
-		if op.Spec.EtcdRef.Name == e.Name {
-			out = append(out, n)
-		}
+		out = append(out, n)
 	}
-	slices.SortFunc(out, func(a, b statusItem) int { return b.Since.Compare(a.Since) })
-	return out[:min(len(out), maxRecent)]
+	return out[:min(len(out), report.MaxRecent)]
 }
 
 // etcdOperationDialog shows the plan of an EtcdOperation and creates the operation. It restores the snapshot

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 // etcdPage returns the HTML of the page of an Etcd with this status, and its text.
@@ -68,11 +69,11 @@ func TestOrderedRestoreIsNoAlarm(t *testing.T) {
 }
 
 func TestOrderedTalosRestoreIsNoAlarm(t *testing.T) {
-	f := talosObjects{cluster: &v1alpha1.TalosCluster{}, operations: make([]v1alpha1.TalosOperation, 1)}
-	f.cluster.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionFalse}}
+	f := report.TalosObjects{Cluster: &v1alpha1.TalosCluster{}, Operations: make([]v1alpha1.TalosOperation, 1)}
+	f.Cluster.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionFalse}}
 	for phase, down := range map[v1alpha1.OperationPhase]bool{v1alpha1.PhaseRunning: false, v1alpha1.PhasePending: true, v1alpha1.PhasePaused: true} {
-		if f.operations[0].Status.Phase = phase; summarizeTalos(f).Down() != down {
-			t.Errorf("with an operation that is %s, the cluster is shown as %q", phase, summarizeTalos(f).State.Label)
+		if f.Operations[0].Status.Phase = phase; report.SummarizeTalos(f).Down() != down {
+			t.Errorf("with an operation that is %s, the cluster is shown as %q", phase, report.SummarizeTalos(f).State.Label)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 func externalBackup(name string, ready metav1.ConditionStatus) v1alpha1.ExternalEtcdBackup {
@@ -47,13 +48,13 @@ func TestExternalCluster(t *testing.T) {
 }
 
 func TestExternalClustersHaveNoQuorumToCount(t *testing.T) {
-	var in inventory
-	in.external.Items = []v1alpha1.ExternalEtcdBackup{externalBackup("a", metav1.ConditionTrue), externalBackup("b", metav1.ConditionFalse)}
+	var in report.Inventory
+	in.External.Items = []v1alpha1.ExternalEtcdBackup{externalBackup("a", metav1.ConditionTrue), externalBackup("b", metav1.ConditionFalse)}
 	if o := overviewOf(&in, ""); o.Headline != "1 of 2 clusters are backed up" || o.Clusters[0].Name != "b" {
 		t.Errorf("got %q, with %s first", o.Headline, o.Clusters[0].Name)
 	}
-	in.etcds.Items = []v1alpha1.Etcd{{ObjectMeta: metav1.ObjectMeta{Name: "orders"}}}
-	in.etcds.Items[0].Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}}
+	in.Etcds.Items = []v1alpha1.Etcd{{ObjectMeta: metav1.ObjectMeta{Name: "orders"}}}
+	in.Etcds.Items[0].Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}}
 	if o := overviewOf(&in, ""); o.Headline != "orders is quorate" {
 		t.Errorf("got %q", o.Headline)
 	}

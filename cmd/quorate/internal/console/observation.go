@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -107,23 +108,23 @@ func (s *observation) outage() *statusItem {
 		return nil
 	case !s.apiDown() && isFresh(s.apiAt):
 	case operate.HasStopped(op) || s.hasNoMarker() && lasted > startingFor:
-		return &statusItem{state: state{warn, "The API server is unreachable."}, Since: s.apiAt}
+		return &statusItem{State: report.Warn.State("The API server is unreachable."), Since: s.apiAt}
 	case lasted >= operate.UsualOutage:
-		return &statusItem{state: state{warn, operate.OutageMessage(lasted, "")}, Since: s.apiAt}
+		return &statusItem{State: report.Warn.State(operate.OutageMessage(lasted, "")), Since: s.apiAt}
 	default:
-		return &statusItem{state: state{busy, operate.OutageMessage(lasted, "")}, Since: s.apiAt}
+		return &statusItem{State: report.Busy.State(operate.OutageMessage(lasted, "")), Since: s.apiAt}
 	}
 	switch lasted := now().Sub(s.deniedAt); {
 	case s.apiErr == nil || operate.HasStopped(op):
 		return nil
 	case apierrors.IsNotFound(s.apiErr) && lasted >= operate.MissingLimit:
-		return &statusItem{state: state{warn, "The API server is back, but the restore has not resumed."}, Text: "Check the manager's log.", Since: s.deniedAt}
+		return &statusItem{State: report.Warn.State("The API server is back, but the restore has not resumed."), Text: "Check the manager's log.", Since: s.deniedAt}
 	case apierrors.IsNotFound(s.apiErr):
-		return &statusItem{state: state{busy, operate.AwaitingOperationMessage}, Since: s.deniedAt}
+		return &statusItem{State: report.Busy.State(operate.AwaitingOperationMessage), Since: s.deniedAt}
 	case lasted < startingFor:
-		return &statusItem{state: state{busy, "The API server is starting. No action is needed."}, Since: s.deniedAt}
+		return &statusItem{State: report.Busy.State("The API server is starting. No action is needed."), Since: s.deniedAt}
 	}
-	return &statusItem{state: state{warn, "The API server denies access."}, Text: "The API server responds, but " + operate.DenialMessage(s.apiErr, op.Name), Since: s.deniedAt}
+	return &statusItem{State: report.Warn.State("The API server denies access."), Text: "The API server responds, but " + operate.DenialMessage(s.apiErr, op.Name), Since: s.deniedAt}
 }
 
 // logChanges records each topic whose text has changed. The first text of a topic gets no time, because the
@@ -146,7 +147,7 @@ func (s *observation) logChanges() {
 	if op, known := s.current(); operate.HasStopped(op) {
 		note("Step", operate.Phase(op))
 	} else if known {
-		note("Step", stepOf(op))
+		note("Step", report.StepOf(op))
 	}
 	for _, n := range s.nodeStates() {
 		note(n.Name, n.Name+": "+strings.ToLower(n.Label))
@@ -155,21 +156,23 @@ func (s *observation) logChanges() {
 
 // node is a row in a restore's table of machines: one machine, or all workers together.
 type node struct {
-	state
+	report.State
 	Name, Next string
 	Since      time.Time
 }
 
 func (s *observation) nodeStates() (out []node) {
-	add := func(name string, is state, next string) { out = append(out, node{is, name, next, s.since[name].At}) }
+	add := func(name string, is report.State, next string) {
+		out = append(out, node{is, name, next, s.since[name].At})
+	}
 	op, _ := s.current()
 	m := s.marker
 	if step := operate.Step(op); s.isCompleted() || s.apiErr == nil && (step == "" || step == string(v1alpha1.StepReconciling)) {
 		for _, each := range s.machines {
 			if step != "" && !s.isCompleted() && each.Spec.Approved && each.Status.ObservedReconcileRequest != op.Status.EtcdRestore.ReconcileRequest {
-				add(each.Name, state{busy, "Reconciling"}, "") // Its conditions still come from the snapshot.
+				add(each.Name, report.Busy.State("Reconciling"), "") // Its conditions still come from the snapshot.
 			} else {
-				add(each.Name, machineState(&each), "")
+				add(each.Name, report.MachineState(&each), "")
 			}
 		}
 		return out
@@ -187,19 +190,19 @@ func (s *observation) nodeStates() (out []node) {
 		}
 	}
 	for _, n := range m.LeftOut {
-		add(n.Machine, state{warn, "Excluded"}, "Must stay powered off until it is wiped")
+		add(n.Machine, report.Warn.State("Excluded"), "Must stay powered off until it is wiped")
 	}
 	if name := format.Count(workers, "worker", "workers"); restarted < workers {
-		add(name, state{off, "Not wiped"}, "Restart the kubelets")
+		add(name, report.Off.State("Not wiped"), "Restart the kubelets")
 	} else if workers > 0 {
-		add(name, state{good, "Kubelets restarted"}, "")
+		add(name, report.Good.State("Kubelets restarted"), "")
 	}
 	return out
 }
 
 // controlPlaneState returns the state of a control plane node and what happens to it next. seen is nil if the
 // console cannot reach the node.
-func controlPlaneState(m *restore.Marker, n restore.Node, seen *restoring.Seen) (_ state, next string) {
+func controlPlaneState(m *restore.Marker, n restore.Node, seen *restoring.Seen) (_ report.State, next string) {
 	target, own, wipe := n.Machine == m.Target, n.Machine == m.Own, "Wipe and reboot"
 	if next = "Join " + m.Target; target {
 		next = "Start etcd from the snapshot"
@@ -210,23 +213,23 @@ func controlPlaneState(m *restore.Marker, n restore.Node, seen *restoring.Seen) 
 	wipeRequested := n.ResetAt != nil || own && m.OwnWipeAt != nil
 	switch {
 	case seen != nil && seen.Mute != "" && (m.Failure != "" || !wipeRequested):
-		return state{bad, "Unreachable"}, "Must become reachable"
+		return report.Bad.State("Unreachable"), "Must become reachable"
 	case m.Done, target && m.Step == v1alpha1.StepRejoining, seen != nil && seen.Etcd != nil && seen.Etcd.Revision >= m.Pinned.Floor:
-		return state{good, "Restored"}, ""
+		return report.Good.State("Restored"), ""
 	case !wipeRequested && n.LeftAt != nil:
-		return state{off, "Left etcd"}, wipe
+		return report.Off.State("Left etcd"), wipe
 	case !wipeRequested:
-		return state{off, "Pending"}, wipe
+		return report.Off.State("Pending"), wipe
 	case target && m.BootstrapAt != nil:
-		return state{busy, "Starting etcd"}, "Start the API server"
+		return report.Busy.State("Starting etcd"), "Start the API server"
 	case target && m.Step == v1alpha1.StepRecovering:
-		return state{busy, "Receiving the snapshot"}, next
+		return report.Busy.State("Receiving the snapshot"), next
 	case seen != nil && seen.Mute != "":
-		return state{busy, "Rebooting"}, next
+		return report.Busy.State("Rebooting"), next
 	case seen == nil && (own || m.Step == v1alpha1.StepWiping), seen != nil && (seen.BootID == n.BootID || seen.Data && m.Step == v1alpha1.StepWiping):
-		return state{busy, "Being wiped"}, next
+		return report.Busy.State("Being wiped"), next
 	case m.Step == v1alpha1.StepRejoining:
-		return state{busy, "Joining"}, ""
+		return report.Busy.State("Joining"), ""
 	}
-	return state{off, "Wiped"}, next
+	return report.Off.State("Wiped"), next
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -20,7 +21,7 @@ import (
 // progress is the content of a TalosOperation's page.
 type progress struct {
 	Headline  string
-	State     state
+	State     report.State
 	Message   string
 	Outage    *statusItem
 	Attention []statusItem
@@ -83,39 +84,34 @@ func (s *server) followUps(ctx context.Context, op *v1alpha1.TalosOperation) (_ 
 		found, err = operate.Find(ctx, s.kube, op.Namespace)
 	}
 	if err != nil {
-		left = append(left, statusItem{state: state{off, "Cannot list the objects that the restore holds"}, Text: "Run quorate operation list to see them."})
+		left = append(left, statusItem{State: report.Off.State("Cannot list the objects that the restore holds"), Text: "Run quorate operation list to see them."})
 	}
 	for _, h := range found.Held {
 		if h.Cluster == "" || h.Cluster == cluster.Name && h.Namespace == cluster.Namespace {
 			left = append(left, heldItem(h.Name, pathTo(h.Kind, h.Namespace, h.Name), h.Then))
 		}
 	}
-	for _, undo := range operate.Snapshots(operate.Backups(f.backups)...) {
+	for _, undo := range operate.Snapshots(operate.Backups(f.Backups)...) {
 		if undo.UndoOf == op.Name {
-			return f.machines, append(left, statusItem{
-				state: state{off, "Check the restored cluster"}, Action: link{"Restore from backup…", pathOf(f.cluster) + "/restore"},
+			return f.Machines, append(left, statusItem{
+				State: report.Off.State("Check the restored cluster"), Action: link{"Restore from backup…", pathOf(f.Cluster) + "/restore"},
 				Text: "To undo this restore, restore the safety snapshot taken at " + formatTime(undo.Time.Time) + ".",
 			})
 		}
 	}
-	return f.machines, left
+	return f.Machines, left
 }
 
-// preparing is shown as the step before the first real step, while nothing has been changed.
-const preparing = v1alpha1.ReasonPreparing
-
-func stepOf(op *v1alpha1.TalosOperation) string { return cmp.Or(operate.Step(op), preparing) }
-
-func phaseOf(op *v1alpha1.TalosOperation) state {
+func phaseOf(op *v1alpha1.TalosOperation) report.State {
 	switch op.Status.Phase {
 	case v1alpha1.PhaseCompleted:
-		return state{good, "Completed"}
+		return report.Good.State("Completed")
 	case v1alpha1.PhaseHeld:
-		return state{warn, "Held"}
+		return report.Warn.State("Held")
 	case v1alpha1.PhasePaused:
-		return state{bad, "Paused at " + stepOf(op)}
+		return report.Bad.State("Paused at " + report.StepOf(op))
 	}
-	return state{busy, stepOf(op)}
+	return report.Busy.State(report.StepOf(op))
 }
 
 func progressOf(s *observation) *progress {
@@ -148,14 +144,14 @@ func progressOf(s *observation) *progress {
 		p.Headline, p.Stuck = "The restore of "+cluster+" has stopped", true
 		if operate.Step(op) == "" {
 			p.Headline, p.OfflineCommand = "The restore of "+cluster+" has not started", ""
-			p.Attention = []statusItem{{state: state{warn, "Delete this operation before you request another restore"}, Text: shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace)}}
+			p.Attention = []statusItem{{State: report.Warn.State("Delete this operation before you request another restore"), Text: shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace)}}
 		}
 	}
 	if _, err := operate.Release(op); err == nil && s.apiErr == nil {
-		p.Attention = append(p.Attention, statusItem{state: state{warn, "The restore continues only after you release it"}, Action: link{"Release the restore…", pathOf(op) + "/release"}})
+		p.Attention = append(p.Attention, statusItem{State: report.Warn.State("The restore continues only after you release it"), Action: link{"Release the restore…", pathOf(op) + "/release"}})
 	}
 	if !known {
-		p.State, p.Message, p.Steps, p.Nodes = state{off, "Progress is currently unknown"}, "", nil, nil
+		p.State, p.Message, p.Steps, p.Nodes = report.Off.State("Progress is currently unknown"), "", nil, nil
 	}
 	if s.storeUnreadable && !operate.HasStopped(op) {
 		p.Unknown = []string{"To show steps and machines while the API server is down, the console needs permission to read the Secrets of the backup and the cluster."}
@@ -165,8 +161,8 @@ func progressOf(s *observation) *progress {
 
 // stepsOf lists all steps of a restore. since is when the console saw the current step begin, or zero.
 func stepsOf(op *v1alpha1.TalosOperation, since time.Time) (out []step) {
-	all := append([]v1alpha1.RestoreStep{preparing}, restore.Steps...)
-	at := slices.Index(all, v1alpha1.RestoreStep(stepOf(op)))
+	all := append([]v1alpha1.RestoreStep{v1alpha1.ReasonPreparing}, restore.Steps...)
+	at := slices.Index(all, v1alpha1.RestoreStep(report.StepOf(op)))
 	for i, name := range all {
 		s := step{Name: string(name), Text: "Pending"}
 		switch {
@@ -178,7 +174,7 @@ func stepsOf(op *v1alpha1.TalosOperation, since time.Time) (out []step) {
 		case since.IsZero():
 			s.Current, s.Text = true, "In progress"
 		default:
-			s.Current, s.Text = true, "In progress for "+formatDuration(now().Sub(since))
+			s.Current, s.Text = true, "In progress for "+report.FormatDuration(now().Sub(since))
 		}
 		out = append(out, s)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 type view func(*http.Request) (*page, error)
@@ -117,7 +118,7 @@ func (s *server) serve(v view) http.Handler {
 
 // trouble explains why a page cannot be shown or is out of date.
 type trouble struct {
-	state
+	report.State
 	Texts []string
 	Links []link
 	// Workarounds are what the user can do while the API server is unreachable.
@@ -133,17 +134,17 @@ var errSlow = errors.New("the request timed out")
 
 func (s *server) troubleOf(err error) trouble {
 	if e, ok := errors.AsType[requestError](err); ok {
-		return trouble{state: state{off, http.StatusText(e.status)}, Texts: []string{e.text}, status: e.status}
+		return trouble{State: report.Off.State(http.StatusText(e.status)), Texts: []string{e.text}, status: e.status}
 	}
 	apiDown := operate.IsUnavailable(err) || errors.Is(err, errSlow) || errors.Is(err, context.DeadlineExceeded)
 	if restores := s.activeRestores(apiDown); len(restores) > 0 {
-		return trouble{state: state{busy, "The Kubernetes API server is unavailable during a restore"}, Links: restores, status: http.StatusServiceUnavailable}
+		return trouble{State: report.Busy.State("The Kubernetes API server is unavailable during a restore"), Links: restores, status: http.StatusServiceUnavailable}
 	}
 	if apiDown {
 		return s.unreachable(err)
 	}
 	status := statusOf(err)
-	return trouble{state: state{warn, http.StatusText(status)}, Texts: operate.Reasons(err), status: status}
+	return trouble{State: report.Warn.State(http.StatusText(status)), Texts: operate.Reasons(err), status: status}
 }
 
 // statusOf returns the HTTP status of an error from the API server, and 502 for any other error.

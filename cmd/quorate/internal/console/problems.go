@@ -4,9 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 // showProblemsOnce moves each problem to the top of a cluster's page. Controllers report one
@@ -27,21 +25,19 @@ func (d *details) showProblemsOnce() {
 	if d.Activity != "" {
 		d.ActivityDetail = shown.add(quote(d.Activity), d.ActivityDetail)
 	}
-	// A hibernated or decommissioned cluster is not ready on purpose.
-	stopped := d.State.Severity == off && d.Quorate == metav1.ConditionFalse
 	raise := func(n statusItem) {
-		if _, repeats := shown.shorten(n.Text); !repeats && n.Text != "" && !stopped {
+		if _, repeats := shown.shorten(n.Text); !repeats && n.Text != "" && !d.IsStopped() {
 			shown.add("the warning "+quote(n.Label), n.Text)
 			d.Warnings = append(d.Warnings, n)
 		}
 	}
 	for _, c := range d.Conditions {
-		if c.Severity <= warn && c.state != d.State { // the heading already shows the quorum
+		if c.Severity <= report.Warn && c.State != d.State { // the heading already shows the quorum
 			raise(c)
 		}
 	}
 	for _, b := range d.Backups {
-		raise(statusItem{state: state{warn, "Backup " + b.Object.GetName() + " is failing"}, Text: b.failure})
+		raise(statusItem{State: report.Warn.State("Backup " + b.Object.GetName() + " is failing"), Text: b.Failure})
 	}
 	for i := range d.Conditions {
 		c := &d.Conditions[i]
@@ -77,7 +73,7 @@ type message struct{ label, text string }
 // add records a text, and returns it without the parts that are already shown.
 func (m *messages) add(label, text string) string {
 	short, _ := m.shorten(text)
-	if text = normalize(text); text != "" && m.containing(text) == nil {
+	if text = report.Normalize(text); text != "" && m.containing(text) == nil {
 		*m = append(*m, message{label, text})
 	}
 	return short
@@ -85,8 +81,8 @@ func (m *messages) add(label, text string) string {
 
 // containing returns the first message that contains the text as whole clauses, or nil.
 func (m *messages) containing(text string) *message {
-	text = normalize(text)
-	if i := slices.IndexFunc(*m, func(shown message) bool { return indexClause(shown.text, text) >= 0 }); i >= 0 {
+	text = report.Normalize(text)
+	if i := slices.IndexFunc(*m, func(shown message) bool { return report.IndexClause(shown.text, text) >= 0 }); i >= 0 {
 		return &(*m)[i]
 	}
 	return nil
@@ -97,12 +93,12 @@ func (m *messages) shorten(text string) (_ string, repeats bool) {
 	if shown := m.containing(text); shown != nil {
 		return "See " + shown.label + " above.", true
 	}
-	normal := normalize(text)
+	normal := report.Normalize(text)
 	for _, shown := range *m {
 		// The first sentence states the problem. The advice after it may differ between conditions.
 		first, _, _ := strings.Cut(shown.text, ". ")
 		for _, part := range []string{shown.text, first} {
-			i := indexClause(normal, part)
+			i := report.IndexClause(normal, part)
 			if i < 0 {
 				continue
 			}
@@ -114,20 +110,4 @@ func (m *messages) shorten(text string) (_ string, repeats bool) {
 		}
 	}
 	return text, false
-}
-
-func normalize(text string) string { return strings.TrimSuffix(screen.Line(text), ".") }
-
-// indexClause returns where part occurs in text as whole clauses, or -1. It ignores case, because
-// a message is capitalized only where it begins a sentence.
-func indexClause(text, part string) int {
-	isBreak := func(i int) bool {
-		return i >= 0 && i+1 < len(text) && text[i+1] == ' ' && strings.IndexByte(".:;", text[i]) >= 0
-	}
-	for start, end := 0, len(part); part != "" && end <= len(text); start, end = start+1, end+1 {
-		if (start == 0 || isBreak(start-2)) && (end == len(text) || isBreak(end)) && strings.EqualFold(text[start:end], part) {
-			return start
-		}
-	}
-	return -1
 }

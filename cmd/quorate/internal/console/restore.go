@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -70,9 +71,9 @@ func (s *server) chooseSnapshot(r *http.Request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := newestFirst(f.backups)
-	shown := snapshotList{Cluster: pageOf(f.cluster), Namespace: f.cluster.Namespace, Snapshots: all, Suggested: preselected(f.backups), Unknown: unknown}
-	for _, b := range f.backups {
+	all := newestFirst(f.Backups)
+	shown := snapshotList{Cluster: pageOf(f.Cluster), Namespace: f.Cluster.Namespace, Snapshots: all, Suggested: preselected(f.Backups), Unknown: unknown}
+	for _, b := range f.Backups {
 		shown.Backups = append(shown.Backups, b.Name)
 	}
 	if len(all) > maxSnapshots && !r.URL.Query().Has("all") {
@@ -228,10 +229,10 @@ func (s *server) review(r *http.Request, p *planJob) (review, error) {
 	}
 	v.Plan = p.plan
 	block := func(what, why string) {
-		v.Blockers = append(v.Blockers, statusItem{state: state{bad, what}, Text: why})
+		v.Blockers = append(v.Blockers, statusItem{State: report.Bad.State(what), Text: why})
 	}
 	for _, b := range p.plan.Blocked {
-		block(reasonToWords(string(b.Reason)), b.Message)
+		block(report.ReasonToWords(string(b.Reason)), b.Message)
 	}
 	if now().Sub(p.ended) > planLifetime {
 		block("This plan is out of date", "More changes would now be lost than the plan shows. Go back and create a new plan.")

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 // newPing returns a function that sends one request to the API server. Any response is a success.
@@ -93,7 +94,7 @@ func (s *server) unreachable(err error) trouble {
 		cause = "the connection was closed without a response"
 	}
 	return trouble{
-		state: state{warn, "The Kubernetes API server is unreachable"}, Texts: []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
+		State: report.Warn.State("The Kubernetes API server is unreachable"), Texts: []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
 		Workarounds: workarounds, status: http.StatusServiceUnavailable,
 	}
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -193,14 +194,14 @@ func TestStatusesWithoutAManagerAreCalledOld(t *testing.T) {
 			if got := page.soon("content"); strings.Contains(got, "No manager has run") != want {
 				t.Errorf("want the warning %t: %s", want, got)
 			}
-			<-time.After(managerAbsentAfter)
+			<-time.After(report.ManagerAbsentAfter)
 		}
 		// A restore also brings back an old Lease.
 		s.watch(operationAt(nil), sourcesOf(func() moment { return moment{api: apierrors.NewNotFound(schema.GroupResource{}, "rewind")} }))
 		if got := page.soon("content"); strings.Contains(got, "No manager") || !strings.Contains(got, "Watch the restore") {
 			t.Errorf("after a rewind: %s", got)
 		}
-		if got := s.troubleOf(errSlow); got.Severity != busy {
+		if got := s.troubleOf(errSlow); got.Severity != report.Busy {
 			t.Errorf("an API that is silent in a restore is %+v", got)
 		}
 	})

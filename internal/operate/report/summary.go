@@ -1,0 +1,149 @@
+// Package report describes clusters from the statuses of their objects, for the console and for quorate status.
+package report
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/operate"
+)
+
+// Summary describes a cluster of any kind. Its JSON form is released, and may only gain fields.
+type Summary struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	// Quorate is the status of the Quorate condition, and Why is its message.
+	Quorate metav1.ConditionStatus `json:"quorate"`
+	Why     string                 `json:"message,omitempty"`
+	// MayFail is how many more voters may fail. It is nil if the cluster has no quorum or its quorum is unknown.
+	MayFail    *int      `json:"mayFail,omitempty"`
+	Activity   string    `json:"onItsWay,omitempty"`
+	LastBackup time.Time `json:"lastProvedBackup,omitzero"`
+	BackupLate bool      `json:"backupLate,omitempty"`
+
+	State State     `json:"-"`
+	Since time.Time `json:"-"`
+	// NoBackup is the text to show if LastBackup is zero.
+	NoBackup  string      `json:"-"`
+	Attention []Item      `json:"-"`
+	Count     guard.Count `json:"-"`
+	Learners  int         `json:"-"`
+	// IsExternal is set for the cluster of an ExternalEtcdBackup, whose quorum is always unknown.
+	IsExternal bool `json:"-"`
+
+	Members []Member `json:"-"`
+	Backups []Backup `json:"-"`
+	// Conditions has the conditions that are not in Attention, and an Etcd's status.lastErrors.
+	Conditions []Item `json:"-"`
+	// ActivityDetail explains Activity.
+	ActivityDetail string `json:"-"`
+	// OfflineCommand restores the newest state of a TalosCluster without the Kubernetes API.
+	OfflineCommand string `json:"-"`
+
+	object client.Object
+	space  Space
+	// work has the messages about work in progress, and warnings has the problems of machines and operations.
+	work     []string
+	warnings []Item
+	// deniedKinds are the kinds of the cluster's objects that the user may not list.
+	deniedKinds []string
+	// isOutdated is set if the manager has not checked the cluster with its current spec, or has failed to.
+	isOutdated bool
+}
+
+// Down reports whether the cluster has lost its quorum unexpectedly.
+func (c *Summary) Down() bool { return c.State.Severity == Bad }
+
+// Urgency returns the worst severity among the cluster's state, problems and activity.
+func (c *Summary) Urgency() Severity {
+	switch {
+	case len(c.Attention) > 0 || c.BackupLate || c.Quorate == metav1.ConditionUnknown && !c.IsExternal:
+		return min(c.State.Severity, Warn)
+	case c.Activity != "":
+		return min(c.State.Severity, Busy)
+	}
+	return c.State.Severity
+}
+
+// BeingRestored is the state of a cluster that is down because of a requested restore, unless the restore has stalled.
+var BeingRestored = State{Busy, "Being restored"}
+
+func summarize(o client.Object, conditions []metav1.Condition, members []v1alpha1.EtcdMember) *Summary {
+	quorate := cmp.Or(meta.FindStatusCondition(conditions, v1alpha1.ConditionQuorate), &metav1.Condition{
+		Status: metav1.ConditionUnknown, Message: "The controller has not reported yet.",
+	})
+	c := &Summary{
+		Kind: operate.KindOf(o), Namespace: o.GetNamespace(), Name: o.GetName(), NoBackup: "No backup", object: o,
+		isOutdated: isOutdated(o, quorate),
+		Quorate:    quorate.Status, Why: quorate.Message, Since: quorate.LastTransitionTime.Time, Attention: attentionItems(o, conditions),
+	}
+	var listed []guard.Member
+	for _, m := range members {
+		listed = append(listed, guard.Member{Learner: m.Role == v1alpha1.RoleLearner, Started: m.Started, Healthy: m.Healthy})
+	}
+	c.Count = guard.CountOf(listed)
+	c.Learners = len(members) - c.Count.Voters
+	switch {
+	case quorate.Reason == v1alpha1.ReasonHibernated:
+		c.State = State{Off, "Hibernated"}
+	case c.Quorate == metav1.ConditionUnknown:
+		c.State = unknownState
+	case c.Quorate == metav1.ConditionFalse:
+		c.State = State{Bad, "Not quorate"}
+	case c.Count.Margin() == 0 && c.Count.Voters > 1:
+		c.State = State{Warn, "Quorate, at risk"}
+	default:
+		c.State = State{Good, "Quorate"}
+	}
+	if c.Quorate == metav1.ConditionTrue && c.Count.Quorate() {
+		c.MayFail = new(c.Count.Margin())
+	}
+	if !o.GetDeletionTimestamp().IsZero() {
+		c.Activity = "Being deleted"
+	}
+	return c
+}
+
+func isOutdated(o client.Object, c *metav1.Condition) bool {
+	return c.ObservedGeneration > 0 && c.ObservedGeneration < o.GetGeneration()
+}
+
+// Member is an etcd member with its state.
+type Member struct {
+	v1alpha1.EtcdMember
+	State State
+}
+
+// addMembers lists the worst members first. It needs the cluster's final state.
+func (c *Summary) addMembers(members []v1alpha1.EtcdMember) {
+	for _, m := range members {
+		c.Members = append(c.Members, Member{m, memberState(c, m)})
+	}
+	slices.SortFunc(c.Members, func(a, b Member) int {
+		return cmp.Or(cmp.Compare(a.State.Severity, b.State.Severity), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+func memberState(c *Summary, m v1alpha1.EtcdMember) State {
+	switch {
+	case c.State.Severity == Off:
+		return c.State
+	case c.Count.Healthy == 0:
+		return unknownState // Without quorum etcd returns no member list, so no member was checked.
+	case !m.Started, !m.Healthy && c.State == BeingRestored:
+		return State{Busy, "Starting"}
+	case !m.Healthy:
+		return State{Bad, "Unhealthy"}
+	case m.Role == v1alpha1.RoleLearner:
+		return State{Busy, "Catching up"}
+	}
+	return State{Good, "Healthy"}
+}
