@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/operation"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/cmd/quorate/restore"
+	"github.com/quorate/quorate/cmd/quorate/status"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -61,6 +62,7 @@ func newRootCommand() *cobra.Command {
 	root.AddCommand(newManagerCommand(), policy.NewCommand(), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
 	backups, built := backup.NewCommand(), buildVersion(version, debug.ReadBuildInfo)
 	root.AddCommand(withHeartbeat(newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backups, restore.NewCommand(built))...)
+	root.AddCommand(withHeartbeat(status.NewCommand())...)
 	backups.AddCommand(backup.NewRunCommand(built)) // It has a log instead of a heartbeat.
 	root.AddCommand(podCommands()...)
 	return root

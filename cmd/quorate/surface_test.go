@@ -27,7 +27,7 @@ func TestNothingRemovesAMember(t *testing.T) {
 		"quorate backup", "quorate backup delete", "quorate backup diff", "quorate backup export", "quorate backup get", "quorate backup history", "quorate backup import",
 		"quorate backup keygen", "quorate backup keys", "quorate backup list", "quorate backup now", "quorate backup run",
 		"quorate backup save", "quorate backup usage", "quorate backup verify", "quorate console", "quorate doctor", "quorate manager", "quorate operation", "quorate operation get", "quorate operation list", "quorate operation release", "quorate operation watch", "quorate policy", "quorate policy check", "quorate policy explain", "quorate policy generate", "quorate policy init", "quorate policy rules",
-		"quorate policy test", "quorate restore", "quorate restore etcd", "quorate restore keys", "quorate restore talos", "quorate restore talos-offline", "quorate seed-member", "quorate snapshot-worker", "quorate version", "quorate why",
+		"quorate policy test", "quorate restore", "quorate restore etcd", "quorate restore keys", "quorate restore talos", "quorate restore talos-offline", "quorate seed-member", "quorate snapshot-worker", "quorate status", "quorate version", "quorate why",
 	}; !slices.Equal(got, want) {
 		t.Errorf("commands %q, want %q", got, want)
 	}

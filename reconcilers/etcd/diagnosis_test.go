@@ -27,7 +27,10 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/dial"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/operate/report"
+	"github.com/quorate/quorate/internal/operate/report/terminal"
 	"github.com/quorate/quorate/internal/testing/edits"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 // The Ready condition of a broken cluster names the cause and the remedy. Raw errors stay out of the
@@ -114,6 +117,7 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 			if ready := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady); ready.Status != metav1.ConditionFalse || ready.Reason != c.reason || ready.Message != c.message {
 				t.Errorf("Ready is %s\n got %s: %s\nwant %s: %s", ready.Status, ready.Reason, ready.Message, c.reason, c.message)
 			}
+			statusscreen.Check(t, statusScreen(e), "kubectl ", c.message)
 			whole, err := json.Marshal(e.Status)
 			noError(t, err)
 			shown := string(whole) + "\n" + strings.Join(l.story, "\n")
@@ -127,6 +131,13 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// statusScreen returns what quorate status prints for an Etcd.
+func statusScreen(e *v1alpha1.Etcd) string {
+	in := report.Inventory{Etcds: v1alpha1.EtcdList{Items: []v1alpha1.Etcd{*e}}}
+	manager := report.Manager{State: report.ManagerRunning, Message: "Running."}
+	return terminal.Screen(report.StatusOf(&in, manager).Clusters[0], manager, terminal.Width)
 }
 
 // Other programs quote gRPC errors too, in texts that the status passes on.

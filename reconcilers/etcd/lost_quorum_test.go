@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
@@ -117,6 +119,9 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 				if !strings.Contains(got, c.says) || !strings.HasSuffix(got, want) || want == "" && strings.Contains(got, "quorate restore") || strings.Contains(got, "recreate the Etcd") {
 					t.Errorf("%s says\n%s\nwant %q, and the command %q at the end", kind, got, c.says, want)
 				}
+			}
+			if got := statusscreen.Check(t, statusScreen(e), cmp.Or(want, "kubectl "), c.says); want != "" && got != want {
+				t.Errorf("quorate status has the command %q, want %q", got, want)
 			}
 			if order := orderOf(want); want != "" && !strings.Contains(c.states, "silent") {
 				if e.Spec.Paused = false; guard.PlanRecovery(e, order).Blocked != "" {

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
@@ -163,24 +165,34 @@ func TestStatusNamesTheCause(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) {
 			t.Parallel()
 			p := &plant{t: t, ns: newNamespace(t), name: "main"}
+			p.grantViewer(p.ns)
 			cure := b.cause(p)
-			brokenAt, status := time.Now(), ""
+			brokenAt, status, output := time.Now(), "", ""
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			must(t, cluster.UntilStable(ctx, "the diagnosis", func(context.Context) error {
+			must(t, cluster.UntilStable(ctx, "the diagnosis", func(ctx context.Context) (err error) {
 				if status = describe(p.get()); !b.losesData && advisesRecovery.MatchString(status) {
 					t.Fatalf("no data is lost, but the status advises a recovery or a restore: %s", status)
 				}
 				if i := slices.IndexFunc(b.words, func(w string) bool { return !strings.Contains(status, w) }); i >= 0 {
 					return fmt.Errorf("%w: the status lacks %q: %s", errNotYet, b.words[i], status)
 				}
+				if output, err = p.statusScreen(ctx); err != nil {
+					return fmt.Errorf("run quorate status: %w: %s", err, output)
+				}
+				if describe(p.get()) != status {
+					return fmt.Errorf("%w: the status has changed while quorate status ran", errNotYet)
+				}
 				return nil
 			}))
 			t.Logf("after %.0f s: %s", time.Since(brokenAt).Seconds(), status)
+			// quorate status has titles instead of the conditions' types and reasons.
+			words := slices.DeleteFunc(slices.Clone(b.words), func(w string) bool { return strings.Contains(w, "=True") })
+			command := statusscreen.Check(t, output, cmp.Or(b.command, "kubectl "), words...)
 			if b.command == "" {
 				cure()
 			} else {
-				p.runPrinted(status, b.command)
+				p.runPrinted(command, b.command)
 			}
 			p.wait(cluster.UntilStable, "the cure", func(e *v1alpha1.Etcd) error {
 				if meta.IsStatusConditionTrue(e.Status.Conditions, "VotersAtRisk") {

@@ -15,6 +15,12 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
   verbs: [get]
+# The Lease shows whether a manager keeps the statuses current. This takes effect only in a
+# ClusterRoleBinding, or in a RoleBinding in Quorate's own namespace.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [quorate-controllers]
+  verbs: [get]
 # This takes effect only in a ClusterRoleBinding. No role here can change an AdmissionRule.
 - apiGroups: [quorate.dev]
   resources: [admissionrules]

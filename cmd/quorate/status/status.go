@@ -1,0 +1,199 @@
+// Package status is the command quorate status.
+package status
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/admission/doctor"
+	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
+	"github.com/quorate/quorate/internal/operate/report/terminal"
+)
+
+const help = `Show the state of an Etcd, a TalosCluster or the cluster of an ExternalEtcdBackup on one
+screen: its members, its space, how much a restore would lose, what is running, and each
+problem with its command. Without a name, show one line for each cluster, problems first.
+
+NAME may begin with its kind, as in etcd/orders. The command reads only the Kubernetes API,
+and needs the role quorate-viewer. It says when no manager keeps the status current. The
+exit code is 0 whenever the status could be read, also if a cluster has problems.`
+
+const (
+	// requestTimeout is shorter than that of the commands that write, because a read waits for no admission webhook.
+	requestTimeout = 15 * time.Second
+	// minWidth keeps some room beside the labels on a very narrow terminal.
+	minWidth = 40
+)
+
+var formats = []string{"table", "json"}
+
+type options struct {
+	flags                *genericclioptions.ConfigFlags
+	allNamespaces        bool
+	installation, output string
+	// kind and name are the parts of the argument, if any.
+	kind, name string
+}
+
+// NewCommand returns the command quorate status.
+func NewCommand() *cobra.Command {
+	o := options{flags: cli.NewConfigFlags()}
+	cmd := &cobra.Command{
+		Use:   "status [NAME]",
+		Short: "Show the state and the problems of one cluster, or of all clusters",
+		Long:  help,
+		Example: `  quorate status orders -n shop
+  quorate status -A
+  quorate status -A -o json | jq -r '.clusters[] | select(.problems != []) | .name'`,
+		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
+		RunE: o.run,
+	}
+	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "List across all namespaces.")
+	cmd.Flags().StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "Namespace that Quorate is installed in.")
+	cli.AddOutputFlag(cmd, &o.output, formats)
+	o.flags.AddFlags(cmd.Flags())
+	return cmd
+}
+
+func (o *options) run(cmd *cobra.Command, args []string) error {
+	if err := cmp.Or(cli.CheckOutput(o.output, formats), o.parseName(args)); err != nil {
+		return err
+	}
+	namespace, _, err := o.flags.ToRawKubeConfigLoader().Namespace()
+	if err != nil {
+		return fmt.Errorf("determine the namespace: %w", err)
+	}
+	where := "namespace " + namespace + ". To search all namespaces, pass -A"
+	if o.allNamespaces {
+		namespace, where = "", "any namespace"
+	}
+	status, err := o.read(cmd, namespace)
+	if err != nil {
+		return err
+	}
+	if len(status.DeniedKinds) > 0 && (o.name == "" || len(status.Clusters) == 0) {
+		printNote(cmd, report.DescribeDenied(status.DeniedKinds))
+	}
+	switch {
+	case len(status.Clusters) == 0 && o.name != "":
+		return fmt.Errorf("found no %s named %q in %s", cmp.Or(o.kind, anyKind), o.name, where)
+	case o.output != "table":
+		return cli.PrintData(cmd.OutOrStdout(), status, o.output)
+	case len(status.Clusters) == 0:
+		printNote(cmd, "Found no "+anyKind+" in "+where+".")
+		return nil
+	case o.name == "":
+		return o.printList(cmd, status)
+	}
+	var screens []string
+	for _, c := range status.Clusters {
+		screens = append(screens, terminal.Screen(c, status.Manager, widthOf(cmd.OutOrStdout())))
+	}
+	_, err = io.WriteString(cmd.OutOrStdout(), strings.Join(screens, "\n"))
+	return err
+}
+
+const anyKind = "Etcd, TalosCluster or ExternalEtcdBackup"
+
+func (o *options) parseName(args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	o.name = args[0]
+	if prefix, name, found := strings.Cut(o.name, "/"); found {
+		prefix = strings.TrimSuffix(prefix, "."+v1alpha1.GroupVersion.Group) // kubectl get -o name prints the group.
+		for _, kind := range []string{"Etcd", "TalosCluster", "ExternalEtcdBackup"} {
+			if strings.EqualFold(strings.TrimSuffix(prefix, "s"), kind) {
+				o.kind, o.name = kind, name
+			}
+		}
+	}
+	if o.name == "" || strings.Contains(o.name, "/") {
+		return cli.UsageError(fmt.Errorf("%q is not NAME or KIND/NAME, where KIND is %s. Pass a namespace with -n", args[0], anyKind))
+	}
+	return nil
+}
+
+func (o *options) read(cmd *cobra.Command, namespace string) (report.Status, error) {
+	config, err := cli.RESTConfig(o.flags)
+	if err != nil {
+		return report.Status{}, err
+	}
+	if !cmd.Flags().Changed("request-timeout") {
+		config.Timeout = requestTimeout
+	}
+	kube, err := operate.NewClient(config)
+	if err != nil {
+		return report.Status{}, err
+	}
+	in := report.Inventory{Name: o.name}
+	switch err := in.ReadAll(cmd.Context(), kube, namespace); {
+	case apierrors.IsForbidden(err):
+		return report.Status{}, fmt.Errorf("%w. Pass -n with a namespace in which you have the role quorate-viewer", err)
+	case operate.IsUnavailable(err), apierrors.IsTooManyRequests(err), errors.Is(err, context.DeadlineExceeded):
+		return report.Status{}, fmt.Errorf("the Kubernetes API at %s is unavailable: %w\n%s", config.Host, operate.UnwrapURLError(err), outageAdvice)
+	case err != nil:
+		return report.Status{}, fmt.Errorf("list the clusters: %w", err)
+	}
+	status := report.StatusOf(&in, report.ReadManager(cmd.Context(), kube, o.installation))
+	status.Clusters = slices.DeleteFunc(status.Clusters, func(c report.Cluster) bool { return o.kind != "" && c.Kind != o.kind })
+	return status, cmd.Context().Err()
+}
+
+const outageAdvice = `
+The state of the clusters is unknown. The running members of an Etcd do not need the API.
+If only one control plane node or the load balancer is down, ask another node:
+  quorate status -A --server https://NODE:6443
+If a Talos restore is in progress, the outage is expected. To follow the restore, run:
+  quorate operation watch talosoperation/NAME -n NAMESPACE
+If the control plane's etcd is lost, restore it without the API. For Talos, see:
+  quorate restore talos-offline --help
+For kubeadm and other control planes, see:
+  quorate backup save --help`
+
+func (o *options) printList(cmd *cobra.Command, status report.Status) error {
+	if _, err := io.WriteString(cmd.OutOrStdout(), terminal.List(status.Clusters, o.allNamespaces)); err != nil {
+		return err
+	}
+	if first := status.Clusters[0]; len(first.Problems) > 0 {
+		printNote(cmd, "To see the first cluster's problems, run: "+commandFor(cmd, first))
+	}
+	if status.Manager.State != report.ManagerRunning {
+		printNote(cmd, status.Manager.Message)
+	}
+	return nil
+}
+
+// commandFor repeats the flags that select the Kubernetes cluster and the installation, but no credentials.
+func commandFor(cmd *cobra.Command, c report.Cluster) string {
+	args := []string{"quorate", "status", c.Name, "-n", c.Namespace}
+	for _, name := range []string{"kubeconfig", "context", "server", "installation"} {
+		if flag := cmd.Flag(name); flag.Changed {
+			args = append(args, "--"+name+"="+flag.Value.String())
+		}
+	}
+	return shell.Command(args...)
+}
+
+func printNote(cmd *cobra.Command, text string) {
+	fmt.Fprintln(cmd.ErrOrStderr(), strings.Join(terminal.Wrap(text, widthOf(cmd.ErrOrStderr())), "\n"))
+}
+
+func widthOf(w io.Writer) int {
+	return max(minWidth, min(cmp.Or(screen.Width(w), terminal.Width), terminal.Width))
+}
