@@ -98,7 +98,8 @@ func (a *api) run(t *testing.T, code int, args string) string {
 func expect(t *testing.T, output string, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if part, isUnwanted := strings.CutPrefix(text, "!"); strings.Contains(screen.Line(strings.ReplaceAll(output, "\\\n", "")), part) == isUnwanted {
+		part, isUnwanted := strings.CutPrefix(text, "!")
+		if strings.Contains(screen.Line(strings.ReplaceAll(output, "\\\n", "")), part) == isUnwanted {
 			t.Errorf("want %q:\n%s", text, output)
 		}
 	}

@@ -146,7 +146,8 @@ func (o *options) read(cmd *cobra.Command, namespace string) (report.Status, err
 	case apierrors.IsForbidden(err):
 		return report.Status{}, fmt.Errorf("%w. Pass -n with a namespace in which you have the role quorate-viewer", err)
 	case operate.IsUnavailable(err), apierrors.IsTooManyRequests(err), errors.Is(err, context.DeadlineExceeded):
-		return report.Status{}, fmt.Errorf("the Kubernetes API at %s is unavailable: %w\n%s", config.Host, operate.UnwrapURLError(err), outageAdvice)
+		return report.Status{}, fmt.Errorf("the Kubernetes API at %s is unavailable: %w\n%s",
+			config.Host, operate.UnwrapURLError(err), outageAdvice)
 	case err != nil:
 		return report.Status{}, fmt.Errorf("list the clusters: %w", err)
 	}

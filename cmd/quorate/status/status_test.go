@@ -123,7 +123,9 @@ func TestTalosClusterWithoutQuorum(t *testing.T) {
 	c, m := &v1alpha1.TalosCluster{ObjectMeta: named("plant")}, &v1alpha1.TalosMachine{ObjectMeta: named("plant-0")}
 	b := &v1alpha1.TalosEtcdBackup{ObjectMeta: named("daily"), Status: dailyBackup().Status}
 	b.Spec.ClusterRef.Name, b.Spec.Schedule, b.Spec.ObjectStore.Bucket, b.Spec.ObjectStore.Prefix = c.Name, "@daily", "backups", "plant"
-	m.Spec = v1alpha1.TalosMachineSpec{ClusterRef: b.Spec.ClusterRef, Role: v1alpha1.MachineControlPlane, Endpoint: "192.0.2.1", Approved: true}
+	m.Spec = v1alpha1.TalosMachineSpec{
+		ClusterRef: b.Spec.ClusterRef, Role: v1alpha1.MachineControlPlane, Endpoint: "192.0.2.1", Approved: true,
+	}
 	c.Status.Members = healthyEtcd("plant").Status.Members
 	c.Status.Members[0].Healthy, c.Status.Members[2].Healthy = false, false
 	set(&c.Status.Conditions, "Quorate", "False", v1alpha1.ReasonNoQuorum, "1 of 3 voters is healthy.")
@@ -138,13 +140,16 @@ func TestInstallationWithOnlyExternalBackups(t *testing.T) {
 	b := &v1alpha1.ExternalEtcdBackup{ObjectMeta: named("plane")}
 	*b.BackupStatus(), b.Spec.Schedule = dailyBackup().Status, "@daily"
 	a := serving(b)
-	for code, note := range map[int]string{http.StatusNotFound: "!may not", http.StatusForbidden: "may not list these kinds: Etcd, TalosCluster."} {
+	for code, note := range map[int]string{
+		http.StatusNotFound: "!may not", http.StatusForbidden: "may not list these kinds: Etcd, TalosCluster.",
+	} {
 		a.refusals = map[string]int{"*": code, "externaletcdbackups": http.StatusOK, lease.Election: http.StatusOK}
 		expect(t, a.run(t, 0, "plane"), "plane: Backed up", "the last 10 min", "No problems.", "!may not")
 		expect(t, a.run(t, 0, "-A"), "shop plane ExternalEtcdBackup Backed up - 10 min", note)
 	}
 	set(&b.Status.Conditions, "Ready", "False", v1alpha1.ReasonSnapshotFailed, "The bucket does not exist.")
-	statusscreen.Check(t, a.run(t, 0, "plane"), "kubectl describe externaletcdbackup/plane", "Failing to back up", "The bucket does not exist.")
+	statusscreen.Check(t, a.run(t, 0, "plane"), "kubectl describe externaletcdbackup/plane",
+		"Failing to back up", "The bucket does not exist.")
 }
 
 func TestRequestsGrowOnlyWithThePages(t *testing.T) {

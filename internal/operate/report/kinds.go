@@ -35,7 +35,8 @@ func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 	switch {
 	case c.Down() && e.Status.ClusterID == "" && len(c.Attention) == 0:
 		c.State = State{Busy, "Forming"}
-	case e.Status.Recovery != nil && e.Status.Recovery.Operation != "" && !meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled):
+	case e.Status.Recovery != nil && e.Status.Recovery.Operation != "" &&
+		!meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled):
 		c.State = BeingRestored
 	}
 	c.addMembers(e.Status.Members)
@@ -50,7 +51,9 @@ func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 func (c *Summary) addLastReconcile(e *v1alpha1.Etcd) {
 	for _, failed := range e.Status.LastErrors {
 		if failed.Code != v1alpha1.ErrListMembers || c.State != BeingRestored { // The restore has stopped the members.
-			c.Conditions = append(c.Conditions, Item{State: State{Warn, string(failed.Code)}, Text: failed.Description, Object: e, code: failed.Code})
+			c.Conditions = append(c.Conditions, Item{
+				State: State{Warn, string(failed.Code)}, Text: failed.Description, Object: e, code: failed.Code,
+			})
 		}
 		// After these errors, the controller leaves the members and the quorum as they were.
 		c.isOutdated = c.isOutdated || failed.Code == v1alpha1.ErrReconcile || failed.Code == v1alpha1.ErrTooLarge
@@ -126,7 +129,8 @@ func StepOf(op *v1alpha1.TalosOperation) string {
 func MachineState(m *v1alpha1.TalosMachine) State {
 	_, held := gate.Held(m)
 	conditions := m.Status.Conditions
-	switch removal, ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionRemoval), meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); {
+	removal := meta.FindStatusCondition(conditions, v1alpha1.ConditionRemoval)
+	switch ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); {
 	case held:
 		return State{Warn, "Held"}
 	case removal != nil:

@@ -80,7 +80,8 @@ func (c *Summary) backupItems() (out []Item) {
 		if b.Failure != "" {
 			add(" is failing", b.Failure)
 		} else if isOverdue(b.Object) && !c.IsStopped() {
-			add(" is overdue", "A scheduled snapshot is missing or not verified. To take one, run: "+commandFor(b.Object, "quorate", "backup", "now"))
+			add(" is overdue",
+				"A scheduled snapshot is missing or not verified. To take one, run: "+commandFor(b.Object, "quorate", "backup", "now"))
 		}
 		if r := b.Recording; r != nil && r.State.Severity <= Warn {
 			add(": "+strings.ToLower(r.State.Label), r.Message)

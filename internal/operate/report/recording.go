@@ -46,7 +46,8 @@ func RecordingOf(b v1alpha1.Backup, limit int) *Recording {
 		if c.Reason == v1alpha1.ReasonHibernated || c.Reason == v1alpha1.ReasonRestoreInProgress {
 			r.State.Severity = Off
 		}
-	case r.Until != nil && Now().Sub(r.Until.Time) > cmp.Or(b.BackupSpec().Continuous.Interval.Duration, v1alpha1.DefaultContinuousInterval)+behindAfter:
+	case r.Until != nil &&
+		Now().Sub(r.Until.Time) > cmp.Or(b.BackupSpec().Continuous.Interval.Duration, v1alpha1.DefaultContinuousInterval)+behindAfter:
 		// The condition stays True if no manager runs.
 		r.State, r.Message = State{Warn, "Recording is behind"}, "Recent changes have not reached the object store."
 	default:

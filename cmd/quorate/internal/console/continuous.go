@@ -37,7 +37,9 @@ func targetPage[T any, B interface {
 		if b.BackupSpec().ClusterRef.Name != keyOf(r).Name {
 			return nil, requestError{http.StatusNotFound, fmt.Sprintf("Backup %s belongs to another cluster.", key.Name)}
 		}
-		f := targetForm{Cluster: pageOf(b), Path: r.URL.Path, Namespace: key.Namespace, Backup: key.Name, Recording: report.RecordingOf(b, maxSnapshots)}
+		f := targetForm{
+			Cluster: pageOf(b), Path: r.URL.Path, Namespace: key.Namespace, Backup: key.Name, Recording: report.RecordingOf(b, maxSnapshots),
+		}
 		_, f.IsTalos = any(b).(*v1alpha1.TalosEtcdBackup)
 		return dialogPage("target", f.Cluster, f, cmp.Or(b.BackupStatus().Continuous, &v1alpha1.ContinuousStatus{})), nil
 	}

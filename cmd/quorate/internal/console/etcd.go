@@ -46,7 +46,10 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 // stays available while they run.
 func operationItems(newestFirst []*v1alpha1.EtcdOperation) (out []statusItem) {
 	for _, op := range newestFirst {
-		n := statusItem{State: report.Busy.State(operate.EtcdPhase(op)), Text: op.Status.Message, Since: op.CreationTimestamp.Time, Action: link{Text: op.Name}}
+		n := statusItem{
+			State: report.Busy.State(operate.EtcdPhase(op)),
+			Text:  op.Status.Message, Since: op.CreationTimestamp.Time,
+			Action: link{Text: op.Name}}
 		switch op.Status.Phase {
 		case v1alpha1.PhaseCompleted:
 			n.Severity = report.Good

@@ -118,13 +118,19 @@ func (s *observation) outage() *statusItem {
 	case s.apiErr == nil || operate.HasStopped(op):
 		return nil
 	case apierrors.IsNotFound(s.apiErr) && lasted >= operate.MissingLimit:
-		return &statusItem{State: report.Warn.State("The API server is back, but the restore has not resumed."), Text: "Check the manager's log.", Since: s.deniedAt}
+		return &statusItem{
+			State: report.Warn.State("The API server is back, but the restore has not resumed."),
+			Text:  "Check the manager's log.", Since: s.deniedAt,
+		}
 	case apierrors.IsNotFound(s.apiErr):
 		return &statusItem{State: report.Busy.State(operate.AwaitingOperationMessage), Since: s.deniedAt}
 	case lasted < startingFor:
 		return &statusItem{State: report.Busy.State("The API server is starting. No action is needed."), Since: s.deniedAt}
 	}
-	return &statusItem{State: report.Warn.State("The API server denies access."), Text: "The API server responds, but " + operate.DenialMessage(s.apiErr, op.Name), Since: s.deniedAt}
+	return &statusItem{
+		State: report.Warn.State("The API server denies access."),
+		Text:  "The API server responds, but " + operate.DenialMessage(s.apiErr, op.Name), Since: s.deniedAt,
+	}
 }
 
 // logChanges records each topic whose text has changed. The first text of a topic gets no time, because the

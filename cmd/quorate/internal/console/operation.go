@@ -84,7 +84,9 @@ func (s *server) followUps(ctx context.Context, op *v1alpha1.TalosOperation) (_ 
 		found, err = operate.Find(ctx, s.kube, op.Namespace)
 	}
 	if err != nil {
-		left = append(left, statusItem{State: report.Off.State("Cannot list the objects that the restore holds"), Text: "Run quorate operation list to see them."})
+		left = append(left, statusItem{
+			State: report.Off.State("Cannot list the objects that the restore holds"), Text: "Run quorate operation list to see them.",
+		})
 	}
 	for _, h := range found.Held {
 		if h.Cluster == "" || h.Cluster == cluster.Name && h.Namespace == cluster.Namespace {
@@ -144,11 +146,16 @@ func progressOf(s *observation) *progress {
 		p.Headline, p.Stuck = "The restore of "+cluster+" has stopped", true
 		if operate.Step(op) == "" {
 			p.Headline, p.OfflineCommand = "The restore of "+cluster+" has not started", ""
-			p.Attention = []statusItem{{State: report.Warn.State("Delete this operation before you request another restore"), Text: shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace)}}
+			p.Attention = []statusItem{{
+				State: report.Warn.State("Delete this operation before you request another restore"),
+				Text:  shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace),
+			}}
 		}
 	}
 	if _, err := operate.Release(op); err == nil && s.apiErr == nil {
-		p.Attention = append(p.Attention, statusItem{State: report.Warn.State("The restore continues only after you release it"), Action: link{"Release the restore…", pathOf(op) + "/release"}})
+		p.Attention = append(p.Attention, statusItem{
+			State:  report.Warn.State("The restore continues only after you release it"),
+			Action: link{"Release the restore…", pathOf(op) + "/release"}})
 	}
 	if !known {
 		p.State, p.Message, p.Steps, p.Nodes = report.Off.State("Progress is currently unknown"), "", nil, nil

@@ -138,7 +138,10 @@ func (s *server) troubleOf(err error) trouble {
 	}
 	apiDown := operate.IsUnavailable(err) || errors.Is(err, errSlow) || errors.Is(err, context.DeadlineExceeded)
 	if restores := s.activeRestores(apiDown); len(restores) > 0 {
-		return trouble{State: report.Busy.State("The Kubernetes API server is unavailable during a restore"), Links: restores, status: http.StatusServiceUnavailable}
+		return trouble{
+			State: report.Busy.State("The Kubernetes API server is unavailable during a restore"), Links: restores,
+			status: http.StatusServiceUnavailable,
+		}
 	}
 	if apiDown {
 		return s.unreachable(err)

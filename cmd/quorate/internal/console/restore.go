@@ -72,7 +72,9 @@ func (s *server) chooseSnapshot(r *http.Request) (*page, error) {
 		return nil, err
 	}
 	all := newestFirst(f.Backups)
-	shown := snapshotList{Cluster: pageOf(f.Cluster), Namespace: f.Cluster.Namespace, Snapshots: all, Suggested: preselected(f.Backups), Unknown: unknown}
+	shown := snapshotList{
+		Cluster: pageOf(f.Cluster), Namespace: f.Cluster.Namespace, Snapshots: all, Suggested: preselected(f.Backups), Unknown: unknown,
+	}
 	for _, b := range f.Backups {
 		shown.Backups = append(shown.Backups, b.Name)
 	}

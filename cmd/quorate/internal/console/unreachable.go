@@ -94,7 +94,8 @@ func (s *server) unreachable(err error) trouble {
 		cause = "the connection was closed without a response"
 	}
 	return trouble{
-		State: report.Warn.State("The Kubernetes API server is unreachable"), Texts: []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
+		State:       report.Warn.State("The Kubernetes API server is unreachable"),
+		Texts:       []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
 		Workarounds: workarounds, status: http.StatusServiceUnavailable,
 	}
 }
