@@ -63,6 +63,8 @@ func NewCommand() *cobra.Command {
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: o.run,
 	}
+	cmd.ValidArgsFunction = cli.CompleteClusters(o.flags,
+		&v1alpha1.EtcdList{}, &v1alpha1.TalosClusterList{}, &v1alpha1.ExternalEtcdBackupList{})
 	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "List across all namespaces.")
 	cmd.Flags().StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "Namespace that Quorate is installed in.")
 	cli.AddOutputFlag(cmd, &o.output, formats)

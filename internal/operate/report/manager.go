@@ -43,7 +43,7 @@ type Manager struct {
 func ReadManager(ctx context.Context, kube client.Reader, installation string) Manager {
 	var election coordinationv1.Lease
 	err := kube.Get(ctx, client.ObjectKey{Namespace: installation, Name: lease.Election}, &election)
-	doctor := shell.Command("quorate", "doctor", "-n", installation)
+	doctor := shell.Command("quorate", "doctor", "--installation", installation)
 	const unknown = "This status may be out of date. "
 	switch {
 	case apierrors.IsForbidden(err):

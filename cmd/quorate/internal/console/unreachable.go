@@ -80,7 +80,7 @@ var workarounds = []workaround{
 	{
 		"If the etcd of a Talos control plane is lost, or a restore has stopped",
 		"restore it without the API server. This command needs only the secrets bundle, the object store and the Talos API of the nodes. It resumes an interrupted restore, and shows its plan before it changes anything.",
-		"quorate restore talos-offline --bundle BUNDLE.yaml --store s3://BUCKET/PREFIX --to-latest --node-endpoint ADDRESS",
+		"quorate restore talos-offline --bundle BUNDLE.yaml --store s3://BUCKET/PREFIX --latest --node-endpoint ADDRESS",
 	},
 }
 
