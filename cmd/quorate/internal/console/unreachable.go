@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/operate/report"
 )
 
 // newPing returns a function that sends one request to the API server. Any response is a success.
@@ -79,7 +80,7 @@ var workarounds = []workaround{
 	{
 		"If the etcd of a Talos control plane is lost, or a restore has stopped",
 		"restore it without the API server. This command needs only the secrets bundle, the object store and the Talos API of the nodes. It resumes an interrupted restore, and shows its plan before it changes anything.",
-		"quorate restore talos-offline --bundle BUNDLE.yaml --store s3://BUCKET/PREFIX --to-latest --node-endpoint ADDRESS",
+		"quorate restore talos-offline --bundle BUNDLE.yaml --store s3://BUCKET/PREFIX --latest --node-endpoint ADDRESS",
 	},
 }
 
@@ -93,7 +94,8 @@ func (s *server) unreachable(err error) trouble {
 		cause = "the connection was closed without a response"
 	}
 	return trouble{
-		state: state{warn, "The Kubernetes API server is unreachable"}, Texts: []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
+		State:       report.Warn.State("The Kubernetes API server is unreachable"),
+		Texts:       []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
 		Workarounds: workarounds, status: http.StatusServiceUnavailable,
 	}
 }
