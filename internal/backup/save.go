@@ -1,12 +1,15 @@
 package backup
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -74,7 +77,7 @@ func (r Repository) buildToSave(ctx context.Context, p changes.Point, raw bool) 
 	switch {
 	case raw && !p.IsSnapshot():
 		return r.BuildWithHistory(ctx, p)
-	case !raw && (!p.IsSnapshot() || p.Base.Digest == ""): // Older versions wrote no digest.
+	case !raw && (!p.IsSnapshot() || !strings.HasPrefix(p.Base.Digest, snapshot.DigestPrefix)): // Older versions wrote no digest.
 		return r.Build(ctx, p)
 	}
 	// The checksum shows that this is the file which the metadata describes, so it need not be read again.
@@ -98,7 +101,8 @@ func (r Repository) downloadTo(ctx context.Context, path string, m snapshot.Meta
 	ctx = progress.WithReports(ctx, flushInterval, func(progress.Report) { flushes.TryGo(file.Sync) })
 	to, err := disk.Sparing(file, m.PlainSize, math.MaxInt64)
 	if err == nil {
-		err = stored.WriteDescribed(ctx, r.Store, r.Key, m, to)
+		buffered := bufio.NewWriterSize(to, 1<<20) // Each write checks the free space.
+		err = cmp.Or(stored.WriteDescribed(ctx, r.Store, r.Key, m, buffered), buffered.Flush())
 	}
 	return errors.Join(err, flushes.Wait(), file.Close())
 }

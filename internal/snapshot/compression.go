@@ -18,6 +18,8 @@ const (
 	// zstdWindow is how far back the encoder looks. maxZstdWindow bounds the memory that a stored object can make a reader use.
 	zstdWindow    = 1 << 20
 	maxZstdWindow = 8 << 20
+	// maxIdleInput is how far the input may be ahead of the output. Empty blocks and skippable frames could go on forever.
+	maxIdleInput = 1 << 20
 )
 
 // compressor closes the encryption after the compression.
@@ -29,9 +31,9 @@ type compressor struct {
 // Compress compresses into w, and closes w when the result is closed. A size above 0 is stated in the frame's header.
 // The result starts no goroutine, and can therefore be abandoned.
 func Compress(w io.WriteCloser, size int64) (io.WriteCloser, error) {
-	// The frame needs no checksum, because age authenticates it.
+	// The frame needs no checksum, because age authenticates it. Without entropy coding of all literals, base64 would not shrink.
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(zstdWindow),
-		zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false))
+		zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
 	if err != nil {
 		return nil, fmt.Errorf("start the compression: %w", err)
 	}
@@ -54,8 +56,7 @@ func (k Keyring) Unpack(r io.Reader, limit int64) (plain io.Reader, size int64, 
 	if err != nil {
 		return nil, 0, err
 	}
-	source := &sourced{r: opened}
-	buffered := bufio.NewReader(source)
+	buffered := bufio.NewReader(opened)
 	head, _ := buffered.Peek(zstd.HeaderMaxSize) // age repeats its error at the next read.
 	if !bytes.HasPrefix(head, []byte(ZstdMagic)) {
 		return buffered, 0, nil
@@ -68,12 +69,14 @@ func (k Keyring) Unpack(r io.Reader, limit int64) (plain io.Reader, size int64, 
 		size = int64(header.FrameContentSize)
 		limit = size
 	}
+	d := &decompressed{input: io.LimitedReader{R: buffered, N: maxIdleInput}, limit: limit}
+	d.source.r = &d.input
 	// Without concurrency, the decoder starts no goroutine, and need not be closed.
-	decoder, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxZstdWindow))
+	d.decoder, err = zstd.NewReader(&d.source, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxZstdWindow))
 	if err != nil {
 		return nil, 0, fmt.Errorf("start the decompression: %w", err)
 	}
-	return &decompressed{decoder: decoder, source: source, limit: limit}, size, nil
+	return d, size, nil
 }
 
 func errUnpacksToMore(limit int64) error {
@@ -83,16 +86,21 @@ func errUnpacksToMore(limit int64) error {
 // decompressed keeps a failed download apart from damage.
 type decompressed struct {
 	decoder     *zstd.Decoder
-	source      *sourced
+	input       io.LimitedReader
+	source      sourced
 	size, limit int64
 }
 
 func (d *decompressed) Read(p []byte) (int, error) {
-	n, err := d.decoder.Read(p)
+	n, err := d.decoder.Read(p[:min(len(p), blockSize)])
 	d.size += int64(n)
+	isExhausted := d.input.N == 0
+	d.input.N += int64(n + n/128) // Each block has a header.
 	switch {
 	case d.size > d.limit:
 		return 0, errUnpacksToMore(d.limit)
+	case isExhausted:
+		return 0, fmt.Errorf("%w: it is much larger than what it decompresses to", ErrDamaged)
 	case d.source.err != nil:
 		return n, d.source.err
 	case err != nil && !errors.Is(err, io.EOF):

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"io"
 	"slices"
@@ -58,6 +59,7 @@ func TestDecompressionIsBounded(t *testing.T) {
 		"a second frame":       slices.Concat(half, half),
 		"a large window":       frame(limit, 0, 2*maxZstdWindow),
 		"a truncated frame":    half[:len(half)-1],
+		"skippable frames":     slices.Concat(half, bytes.Repeat([]byte("\x50\x2a\x4d\x18\x00\x00\x00\x00"), maxIdleInput/4)),
 		"trailing bytes":       slices.Concat(half, []byte("more")),
 	} {
 		if got, _, err := unpacked(t, bytes.NewReader(packed(t, content, 0)), limit); !errors.Is(err, ErrDamaged) || len(got) > limit {
@@ -74,5 +76,14 @@ func TestFailedDownloadOfACompressedObjectIsNoDamage(t *testing.T) {
 		if _, _, err := unpacked(t, &broken{bytes.NewReader(object), left}, len(content)); !errors.Is(err, errBroken) || errors.Is(err, ErrDamaged) {
 			t.Errorf("after %d bytes: got %v, want %v", left, err, errBroken)
 		}
+	}
+}
+
+// Helm stores each release as base64 of gzip, which has no repetitions.
+func TestBase64Shrinks(t *testing.T) {
+	content := base64.StdEncoding.AppendEncode(nil, summedOf(t, 2*maxIdleInput))
+	object := packed(t, content, len(content))
+	if got, _, err := unpacked(t, bytes.NewReader(object), len(content)); err != nil || len(object) > len(got)/100*77 {
+		t.Errorf("%d bytes are stored in %d: %v", len(got), len(object), err)
 	}
 }

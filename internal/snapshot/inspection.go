@@ -39,6 +39,9 @@ type Inspection struct {
 	Sum         string   `json:"sum"`  // of the file, as "sha256:<hex>"
 }
 
+// DigestPrefix begins an Inspection's Digest, and names its format.
+const DigestPrefix = "live1:"
+
 // CRD is a CustomResourceDefinition in a snapshot.
 type CRD struct {
 	Name     string   `json:"name"`     // such as etcds.quorate.dev

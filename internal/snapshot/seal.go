@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -24,14 +25,25 @@ type Sealed struct {
 // there cannot be taken for whole: ErrTruncated and ErrChecksum if the snapshot is
 // not whole, else what reading or writing failed with.
 func Seal(w io.Writer, r io.Reader, k *Key) (Sealed, error) {
-	plain := &checked{r: r, trailer: newTrailer()}
-	sealed, err := Pack(w, plain, k, 0)
+	plain := newTrailer()
+	summing := newAside(plain)
+	defer summing.Close()
+	check := endCheck(func() error {
+		summing.Close()
+		return plain.check()
+	})
+	sealed, err := Pack(w, io.MultiReader(io.TeeReader(r, summing), check), k, 0)
 	if err != nil {
 		return Sealed{}, err
 	}
-	sealed.PlainSize, sealed.PlainSum = plain.trailer.size, plain.trailer.whole()
+	sealed.PlainSize, sealed.PlainSum = plain.size, plain.whole()
 	return sealed, nil
 }
+
+// endCheck is an empty reader that ends with the function's error, if there is one.
+type endCheck func() error
+
+func (check endCheck) Read([]byte) (int, error) { return 0, cmp.Or(check(), io.EOF) }
 
 // Pack is Seal for a snapshot whose checksum the caller has verified, and returns only Size and Sum. To have the snapshot
 // compressed, pass its size as sizeToCompress.
@@ -80,9 +92,6 @@ func (f *failing) Write(p []byte) (int, error) {
 func (f *failing) explain(err error) error {
 	if f.err != nil {
 		return fmt.Errorf("write the encrypted snapshot: %w", f.err)
-	}
-	if errors.Is(err, ErrDamaged) { // The check of the sum has named the action.
-		return err
 	}
 	return fmt.Errorf("read the snapshot: %w", err)
 }

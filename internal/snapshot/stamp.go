@@ -43,12 +43,17 @@ func (k *Key) CheckStamp(r io.Reader, origin string) (Sealed, error) {
 	}
 	_, rest, _ := strings.Cut(string(header), "\n-> "+stampKind+" ")
 	encoded, _, _ := strings.Cut(rest, "\n")
+	unstamped := fmt.Errorf("%w: its header has no valid stamp", ErrUnproved)
+	tag, err := hex.DecodeString(encoded)
+	if err != nil || len(tag) == 0 {
+		return Sealed{}, unstamped
+	}
 	sealed, err := Verify(object, k)
 	if err != nil {
 		return Sealed{}, err
 	}
-	if tag, err := hex.DecodeString(encoded); err != nil || !k.HasTag(tag, stampKind, origin, sealed.PlainSum) {
-		return Sealed{}, fmt.Errorf("%w: its header has no valid stamp", ErrUnproved)
+	if !k.HasTag(tag, stampKind, origin, sealed.PlainSum) {
+		return Sealed{}, unstamped
 	}
 	return sealed, nil
 }

@@ -57,7 +57,7 @@ func (w *Worker) Reseal(ctx context.Context, in, out string, bump int64) (Reseal
 }
 
 // ResealInPlace is Reseal for a verified file of known content. It moves the file instead of copying it, and compares the
-// result with that content's revision, number of keys and digest.
+// result with that content's revision, number of keys and digest. After a failure, the file is useless.
 func (w *Worker) ResealInPlace(ctx context.Context, in, out string, content Inspection, bump int64) (Resealed, error) {
 	known := Inspection{Revision: content.Revision, Keys: content.Keys, Digest: content.Digest}
 	return w.reseal(ctx, Job{Do: JobReseal, Path: in, Out: out, Bump: bump, IsVerified: true, Content: &known})

@@ -33,7 +33,7 @@ so that no client sees the revision go back. Alarms and a downgrade are cleared.
 none of this, and keeps the history.
 
 The file is not encrypted, and only you can read it. Temporary files are written beside it,
-so its directory needs room for two copies. You need the same access as for quorate backup keys.
+so its directory needs room for up to two copies. You need the same access as for quorate backup keys.
 
 ` + dataDirHelp
 

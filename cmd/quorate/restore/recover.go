@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/operation"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/offline"
@@ -129,13 +130,13 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 	if err != nil {
 		return nil, nil, err
 	}
-	dir, err := os.MkdirTemp(o.scratch, "quorate-restore-")
+	dir, remove, err := disk.TempDir(cmp.Or(o.scratch, os.TempDir()), "quorate-restore-")
 	if err != nil {
 		return nil, nil, fmt.Errorf("create a temporary directory for the snapshot: %w; choose another with --scratch", err)
 	}
 	folder, err := restore.OpenFolder(filepath.Join(dir, "job"), filepath.Join(dir, "keys"))
 	if err != nil {
-		return nil, nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, nil, errors.Join(err, remove())
 	}
 	nodes := &restore.Talos{Bundle: secrets.Bundle}
 	r = &offline.Recovery{
@@ -147,7 +148,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 
 		Requester: requesterHere(), Quorate: o.version, Now: time.Now, Report: recoverReport(p.Out), Preparing: preparingTo(p.Out),
 	}
-	return r, func() error { return errors.Join(nodes.Close(), os.RemoveAll(dir)) }, nil
+	return r, func() error { return errors.Join(nodes.Close(), remove()) }, nil
 }
 
 // recovered is the outcome as data.

@@ -137,7 +137,7 @@ func (p *Preparation) download(ctx context.Context) (err error) {
 	name := p.Facts.Snapshot
 	err = stored.Download(ctx, p.Store, p.Key, name, p.Facts.Meta.PlainSize, func(plain io.Reader, size int64) error {
 		to, err := disk.Sparing(file, size, size)
-		if err != nil {
+		if err := cmp.Or(snapshot.CheckSize(size), err); err != nil { // Without trusted metadata, the preflight knew no size.
 			return fmt.Errorf("store it in the restore directory: %w", err)
 		}
 		_, _, err = snapshot.Check(io.TeeReader(plain, to))

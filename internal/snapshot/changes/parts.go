@@ -54,7 +54,7 @@ type Part struct {
 // of keys, and its sizes are estimates.
 func (r Parts) Meta() snapshot.Meta {
 	m := r.Base
-	for _, s := range r.Segments {
+	for _, s := range r.Segments { // The segments of a safety snapshot are never compressed.
 		m.Size, m.PlainSize = m.Size+s.Size, m.PlainSize+snapshot.ReplayGrowth*s.Size
 	}
 	m.Name, m.Time, m.UndoOf, m.Revision, m.Quorate, m.Signature = r.Name, r.Time, r.UndoOf, r.Revision, r.Quorate, r.Signature

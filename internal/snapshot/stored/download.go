@@ -63,5 +63,5 @@ func Download(ctx context.Context, s store.Store, key *snapshot.Key, name string
 	if err != nil {
 		return err
 	}
-	return use(plain, cmp.Or(size, info.Size)) // Encryption only adds to a snapshot.
+	return use(plain, cmp.Or(size, max(signedSize, info.Size))) // Encryption only adds to a snapshot.
 }

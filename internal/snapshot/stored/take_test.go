@@ -267,8 +267,8 @@ func TestWithoutAQuorumTheFurthestMemberIsAskedFirst(t *testing.T) {
 	}
 }
 
-// Only the first pass checks SHA-256, so the comparison also has to notice a fault of the scratch disk.
-func TestFileThatChangesAfterItsCheckIsNotVerified(t *testing.T) {
+// Only the first pass checks SHA-256, so the upload has to notice a fault of the scratch disk.
+func TestFileThatChangesAfterItsCheckIsNotStored(t *testing.T) {
 	database := make([]byte, 4096)
 	sum := sha256.Sum256(database)
 	content, file := append(database, sum[:]...), &localFile{path: filepath.Join(t.TempDir(), "snapshot")}
@@ -278,9 +278,8 @@ func TestFileThatChangesAfterItsCheckIsNotVerified(t *testing.T) {
 	for _, compressed := range []bool{false, true} {
 		s, key := newStore(t), newKey(t)
 		_, err := file.upload(t.Context(), s, key, snapshot.Meta{Name: "name", Compressed: compressed})
-		must(t, err)
-		if err := file.compare(t.Context(), s, key, "name"); !errors.Is(err, snapshot.ErrDamaged) {
-			t.Errorf("compressed: %t: got %v, want %v", compressed, err, snapshot.ErrDamaged)
+		if _, absent := s.Stat(t.Context(), "name"); !errors.Is(err, snapshot.ErrWorker) || !errors.Is(absent, store.ErrNotFound) {
+			t.Errorf("compressed: %t: got %v and %v, want a failure and no object", compressed, err, absent)
 		}
 	}
 }

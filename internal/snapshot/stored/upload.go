@@ -39,7 +39,11 @@ func (f *localFile) read(ctx context.Context, step string, use func(io.Reader) e
 		return fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
 	}
 	defer func() { _ = file.Close() }() // It is only read.
-	return use(progress.Reader(ctx, step, f.size, file))
+	info, err := file.Stat()
+	if err != nil {
+		return fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
+	}
+	return use(progress.Reader(ctx, step, info.Size(), file))
 }
 
 func (f *localFile) inspect(ctx context.Context, inspector Inspector) (snapshot.Inspection, error) {
@@ -60,6 +64,14 @@ func (f *localFile) upload(ctx context.Context, to Putter, key *snapshot.Key, me
 	}
 	var info store.Info
 	err = f.read(ctx, "uploading the snapshot", func(plain io.Reader) (err error) {
+		// A store that deletes nothing would keep a damaged object, so the upload must not be completed.
+		quick := xxhash.New()
+		plain = store.CheckAtEnd(io.TeeReader(plain, quick), func() error {
+			if quick.Sum64() != f.quickSum {
+				return fmt.Errorf("%w: its temporary file has changed; check the disk", snapshot.ErrWorker)
+			}
+			return nil
+		})
 		sealed, info, err = putSealed(ctx, to, meta.Name, io.NopCloser(plain), func(w io.Writer) (snapshot.Sealed, error) {
 			return snapshot.Pack(w, plain, key, sizeToCompress)
 		})

@@ -64,7 +64,7 @@ func describe(tx *bolt.Tx, b *bolt.Bucket, found *snapshot.Inspection, progress 
 		}
 		return use(k)
 	})
-	found.Digest = fmt.Sprintf("live1:%x", digest.Sum(nil))
+	found.Digest = fmt.Sprintf("%s%x", snapshot.DigestPrefix, digest.Sum(nil))
 	return err
 }
 
