@@ -207,6 +207,7 @@ packages:
       - TestFirstStepOfTheREADME
       - TestReadingLeavesNothingBehind
       - TestResealedIsAccepted
+      - TestRestoreDrill
       - TestSomeRevisionsEqualALiveRead
     minutes: 14
   - {path: test/suites/disks, default: long, minutes: 2}
