@@ -71,31 +71,9 @@ func (l *loopback) end() error {
 	return errors.Join(l.cluster.Close(), os.RemoveAll(l.cluster.Dir))
 }
 
-func (l *loopback) backUp(ctx context.Context) error {
-	defer l.remove("saved", "saved.age", "fetched")
-	if err := l.cluster.Snapshot(ctx, l.cluster.Member("a"), l.path("saved")); err != nil {
-		return err
-	}
-	if err := l.run(ctx, "./age", "-r", l.source.identity.Recipient().String(), "-o", "saved.age", "saved"); err != nil {
-		return err
-	}
-	file, err := os.Open(l.path("saved.age"))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = file.Close() }() // It is only read.
-	if _, err := l.source.store.Put(ctx, "saved.age", file); err != nil {
-		return err
-	}
-	if err := l.fetch(ctx, "saved.age"); err != nil {
-		return err
-	}
-	return l.run(ctx, l.release.Util, "snapshot", "status", "fetched")
-}
-
 // fetch downloads an object and decrypts it into the file "fetched".
 func (l *loopback) fetch(ctx context.Context, name string) error {
-	defer l.remove("fetched.age")
+	defer os.Remove(l.path("fetched.age"))
 	object, _, err := l.source.store.Get(ctx, name)
 	if err != nil {
 		return err
@@ -112,14 +90,8 @@ func (l *loopback) fetch(ctx context.Context, name string) error {
 	return l.run(ctx, "./age", "-d", "-i", "identity", "-o", "fetched", "fetched.age")
 }
 
-func (l *loopback) remove(names ...string) {
-	for _, name := range names {
-		_ = os.Remove(l.path(name)) // The nodes' directory is removed at the end.
-	}
-}
-
 func (l *loopback) restore(ctx context.Context) error {
-	defer l.remove("fetched")
+	defer os.Remove(l.path("fetched"))
 	if err := l.fetch(ctx, l.source.snapshot); err != nil {
 		return err
 	}

@@ -20,11 +20,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/test/benchmarks/database"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/realnode"
 	"github.com/quorate/quorate/test/harness/s3"
 )
@@ -60,7 +60,7 @@ func (unchecked) Inspect(_ context.Context, path string) (found snapshot.Inspect
 }
 
 func (m *managed) storeSnapshot(ctx context.Context, mib, keys int) (err error) {
-	say("creating a database of %d MiB with %d keys …", mib, keys)
+	measure.Logf("creating a database of %d MiB with %d keys …", mib, keys)
 	if m.store, err = store.New((&s3.Server{Endpoint: "http://" + m.door.Addr().String()}).Options(m.Name)); err != nil {
 		return err
 	}
@@ -146,19 +146,6 @@ func (m *managed) end(ctx context.Context) error {
 	return err
 }
 
-func (m *managed) backUp(ctx context.Context) error {
-	request := time.Now().Format(time.RFC3339Nano)
-	if err := m.nodes.Run(ctx, "", "annotate", "--overwrite", "etcdbackup/"+m.Name, v1alpha1.AnnotationBackupRequested+"="+request); err != nil {
-		return err
-	}
-	return follow(ctx, m.nodes.Client, &v1alpha1.EtcdBackup{ObjectMeta: m.meta()}, func(b *v1alpha1.EtcdBackup) string {
-		if b.Status.ObservedBackupRequest == request {
-			return ""
-		}
-		return operate.BackupProgress(b)
-	})
-}
-
 // restore measures a restore of the snapshot, and then deletes the replaced data and the restore's snapshots.
 func (m *managed) restore(ctx context.Context, withUndo bool) (restoreTimes, error) {
 	name := fmt.Sprintf("restore of %s by Quorate, safety snapshot: %t", m.Name, withUndo)
@@ -199,7 +186,7 @@ func (m *managed) operate(ctx context.Context, kind string, restore *v1alpha1.Sn
 	if op.Status.Phase == v1alpha1.PhasePaused {
 		return errors.New(op.Status.Message)
 	}
-	say("        %s", op.Status.Message)
+	measure.Logf("        %s", op.Status.Message)
 	return nil
 }
 

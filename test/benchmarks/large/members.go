@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
@@ -124,7 +125,7 @@ func (m *members) measureRestore(ctx context.Context, name string, restore func(
 	if err != nil {
 		return t, err
 	}
-	say("%s …", name)
+	measure.Logf("%s …", name)
 	began := time.Now()
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return restore(ctx) })
@@ -141,12 +142,12 @@ func (m *members) measureRestore(ctx context.Context, name string, restore func(
 			}
 			gap := time.Since(last).Seconds()
 			if put.Header.ClusterId != first.Header.ClusterId {
-				say("%6.1fs Writes are accepted again. They stopped at %.1fs.", time.Since(began).Seconds(), last.Sub(began).Seconds())
+				measure.Logf("%6.1fs Writes are accepted again. They stopped at %.1fs.", time.Since(began).Seconds(), last.Sub(began).Seconds())
 				t.withoutWrites = gap
 				return nil
 			}
 			if gap > 0.5 {
-				say("%6.1fs Writes paused for %.2fs.", time.Since(began).Seconds(), gap)
+				measure.Logf("%6.1fs Writes paused for %.2fs.", time.Since(began).Seconds(), gap)
 			}
 			last, t.longestPause, t.elections = time.Now(), max(t.longestPause, gap), put.Header.RaftTerm-first.Header.RaftTerm
 		}
@@ -154,7 +155,8 @@ func (m *members) measureRestore(ctx context.Context, name string, restore func(
 	if err := all.Wait(); err != nil {
 		return t, fmt.Errorf("%s: %w", name, err)
 	}
-	say("%s: three voters serve after %.2f s, %.2f s without writes; before the write stop, the longest pause was %.2f s, with %d elections",
+	measure.Logf("%s: three voters serve after %.2f s, %.2f s without writes; "+
+		"before the write stop, the longest pause was %.2f s, with %d elections",
 		name, t.serving, t.withoutWrites, t.longestPause, t.elections)
 	return t, nil
 }

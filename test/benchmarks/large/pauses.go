@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/benchmarks/database"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
@@ -57,7 +58,7 @@ func (b *bench) defragmentation(ctx context.Context) (err error) {
 	if err := errors.Join(err, w.Stop(), w.Check(ctx)); err != nil {
 		return err
 	}
-	b.addOnce(fmt.Sprintf("%s %d MiB", stepDefragment, mib), "s", "", w.LongestPause().Seconds(), 0.5, 1)
+	b.rows.AddOnce(fmt.Sprintf("%s %d MiB", stepDefragment, mib), "s", "", w.LongestPause().Seconds(), 0.5, 1)
 	return nil
 }
 
@@ -83,14 +84,14 @@ func (b *bench) recovery(ctx context.Context) (err error) {
 	limited, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	ended := make(chan error, 1)
-	seconds, err := timed(limited, stepRecovery, func(ctx context.Context) error {
+	seconds, err := measure.Seconds(limited, stepRecovery, func(ctx context.Context) error {
 		go func() { ended <- m.operate(limited, v1alpha1.OperationRecoverQuorum, nil) }()
 		return cluster.UntilStable(ctx, "a write", m.writeOnce)
 	})
 	if err := errors.Join(err, <-ended); err != nil {
 		return err
 	}
-	b.addOnce(stepRecovery, "s", "", seconds, 30, 1)
+	b.rows.AddOnce(stepRecovery, "s", "", seconds, 30, 1)
 	return nil
 }
 

@@ -5,20 +5,10 @@ package main
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"net"
-	"os"
-	"path/filepath"
-	"regexp"
-	"strconv"
-	"strings"
-	"time"
 
 	"filippo.io/age"
-	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 
@@ -73,38 +63,4 @@ func (p *product) stop() error {
 		_ = p.door.Close() // Nothing uses it any more.
 	}
 	return p.nodes.Stop()
-}
-
-// anonymous finds the memory that no file backs in memory.stat, with either version of cgroups.
-var anonymous = regexp.MustCompile(`(?m)^(?:total_rss|anon) (\d+)$`)
-
-// watchMemory samples the anonymous memory of the manager's pods, with their children. peak returns the largest, in MiB.
-func (p *product) watchMemory(ctx context.Context) (peak func() float64) {
-	var pods corev1.PodList
-	var files []string
-	_ = p.nodes.Client.List(ctx, &pods, client.MatchingLabels{"app.kubernetes.io/component": "manager"}) // The peak is 0 then.
-	_ = filepath.WalkDir("/sys/fs/cgroup", func(path string, _ fs.DirEntry, _ error) error {
-		for _, pod := range pods.Items {
-			if strings.HasSuffix(path, string(pod.UID)+"/memory.stat") {
-				files = append(files, path)
-			}
-		}
-		return nil
-	})
-	ctx, cancel := context.WithCancel(ctx)
-	result := make(chan float64)
-	go func() {
-		most := 0.0
-		for pause.For(ctx, 50*time.Millisecond) == nil {
-			for _, file := range files {
-				content, _ := os.ReadFile(file)
-				if found := anonymous.FindSubmatch(content); found != nil {
-					bytes, _ := strconv.ParseFloat(string(found[1]), 64)
-					most = max(most, bytes/(1<<20))
-				}
-			}
-		}
-		result <- most
-	}()
-	return func() float64 { cancel(); return <-result }
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 )
 
 // shape is a kind of database.
@@ -27,29 +28,14 @@ func (s shape) keys(mib int) int { return mib * s.keysPerGiB / 1024 }
 
 func (b *bench) newComparison(s shape) *comparison {
 	selects := func(step string) bool { return b.steps.MatchString(step + ", " + s.name) }
-	return &comparison{bench: b, shape: s, mib: b.mib, outage: selects(stepOutage), restore: selects(stepRestore), scaleOut: selects(stepScaleOut), backup: selects(stepBackup)}
-}
-
-func (b *bench) smallKeys(ctx context.Context) error {
-	whole := b.newComparison(smallKeys)
-	if err := whole.run(ctx); err != nil || !whole.backup || !b.steps.MatchString(stepTenth) {
-		return err
-	}
-	tenth := &comparison{bench: b, shape: smallKeys, mib: b.mib / 10, backup: true}
-	if err := tenth.run(ctx); err != nil {
-		return err
-	}
-	b.addOnce("backup at ten times the keys", "s", "a tenth", whole.backupSeconds, tenth.backupSeconds, 12)
-	b.addOnce("anonymous memory at ten times the keys", "MiB", "a tenth", whole.backupMiB, tenth.backupMiB, 1.1)
-	return nil
+	return &comparison{bench: b, shape: s, outage: selects(stepOutage), restore: selects(stepRestore), scaleOut: selects(stepScaleOut)}
 }
 
 // comparison measures Quorate and the scripts with one database. Both sides keep their clusters for all rounds.
 type comparison struct {
 	*bench
-	shape                             shape
-	mib                               int
-	outage, restore, scaleOut, backup bool
+	shape                     shape
+	outage, restore, scaleOut bool
 
 	// ours and script start empty, and their first restores load the database. reference has referenceMiB.
 	ours, reference *managed
@@ -58,8 +44,6 @@ type comparison struct {
 	// These have an entry for each round.
 	scriptRestores, plainRestores, safeRestores, referenceRestores []restoreTimes
 	openings, scriptScaleOuts, ourScaleOuts                        []float64
-
-	backupSeconds, backupMiB float64
 }
 
 func (c *comparison) name(step string) string {
@@ -79,7 +63,7 @@ func (c *comparison) run(ctx context.Context) (err error) {
 		if round > 0 && !c.outage && !c.restore {
 			break // The first round has loaded the database.
 		}
-		say("%s: round %d of %d", c.name("restores"), round+1, c.rounds)
+		measure.Logf("%s: round %d of %d", c.name("restores"), round+1, c.rounds)
 		if err := c.restoreRound(ctx, round == 0); err != nil {
 			return err
 		}
@@ -94,16 +78,12 @@ func (c *comparison) run(ctx context.Context) (err error) {
 	return c.onLoopback(ctx)
 }
 
-func (c *comparison) usesScript() bool { return c.outage || c.restore || c.scaleOut }
-
-func (c *comparison) isSelected() bool { return c.usesScript() || c.backup }
+func (c *comparison) isSelected() bool { return c.outage || c.restore || c.scaleOut }
 
 func (c *comparison) begin(ctx context.Context) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return c.ours.beginEmpty(ctx, c.mib, c.shape.keys(c.mib)) })
-	if c.usesScript() {
-		all.Go(func() error { return c.script.begin(ctx) })
-	}
+	all.Go(func() error { return c.script.begin(ctx) })
 	if c.outage {
 		all.Go(func() error { return c.reference.begin(ctx, referenceMiB, c.shape.keys(referenceMiB), "") })
 	}
@@ -112,17 +92,15 @@ func (c *comparison) begin(ctx context.Context) error {
 
 // restoreRound measures each selected restore once. The script's restore is the baseline of two rows.
 func (c *comparison) restoreRound(ctx context.Context, first bool) error {
-	if c.usesScript() {
-		times, err := c.script.measureRestore(ctx, "restore by script", c.script.restore)
-		if err != nil {
-			return err
-		}
-		opening, err := c.script.opening(ctx)
-		if err != nil {
-			return err
-		}
-		c.scriptRestores, c.openings = append(c.scriptRestores, times), append(c.openings, opening)
+	times, err := c.script.measureRestore(ctx, "restore by script", c.script.restore)
+	if err != nil {
+		return err
 	}
+	opening, err := c.script.opening(ctx)
+	if err != nil {
+		return err
+	}
+	c.scriptRestores, c.openings = append(c.scriptRestores, times), append(c.openings, opening)
 	for _, restore := range []struct {
 		selected, withUndo bool
 		etcd               *managed
@@ -156,7 +134,7 @@ func withoutWrites(t restoreTimes) float64 { return t.withoutWrites }
 
 func (c *comparison) addRestores() {
 	if c.restore {
-		c.add(row{c.name(stepRestore), "s", "script", column(c.plainRestores, serving), column(c.scriptRestores, serving), 1.2})
+		c.rows.Add(c.name(stepRestore), "s", "script", column(c.plainRestores, serving), column(c.scriptRestores, serving), 1.2)
 	}
 	if !c.outage {
 		return
@@ -165,14 +143,15 @@ func (c *comparison) addRestores() {
 	for i, opening := range c.openings {
 		floors[i] += opening
 	}
-	c.add(row{c.name(stepOutage), "s", fmt.Sprintf("%d MiB plus etcd's start", referenceMiB), outages, floors, 1.3})
-	c.add(row{c.name(stepOutage), "s", "script", outages, column(c.scriptRestores, withoutWrites), 0.6})
+	c.rows.Add(c.name(stepOutage), "s", fmt.Sprintf("%d MiB plus etcd's start", referenceMiB), outages, floors, 1.3)
+	c.rows.Add(c.name(stepOutage), "s", "script", outages, column(c.scriptRestores, withoutWrites), 0.6)
 	// These limits hold for every round, so the worst one counts. A cluster without an election has one term.
 	pauses := func(t restoreTimes) float64 { return t.longestPause }
 	terms := column(c.safeRestores, func(t restoreTimes) float64 { return float64(t.elections + 1) })
-	c.addOnce(c.name("longest pause while staging"), "s", "", slices.Max(column(c.plainRestores, pauses)), 1, 1)
-	c.addOnce(c.name("longest pause while staging and taking the safety snapshot"), "s", "", slices.Max(column(c.safeRestores, pauses)), 1, 1)
-	c.addOnce(c.name("Raft terms while staging"), "term", "", slices.Max(terms), 1, 1)
+	c.rows.AddOnce(c.name("longest pause while staging"), "s", "", slices.Max(column(c.plainRestores, pauses)), 1, 1)
+	c.rows.AddOnce(c.name("longest pause while staging and taking the safety snapshot"), "s", "",
+		slices.Max(column(c.safeRestores, pauses)), 1, 1)
+	c.rows.AddOnce(c.name("Raft terms while staging"), "term", "", slices.Max(terms), 1, 1)
 }
 
 func (c *comparison) compareScaleOuts(ctx context.Context) error {
@@ -184,21 +163,19 @@ func (c *comparison) compareScaleOuts(ctx context.Context) error {
 		return err
 	}
 	for round := range c.rounds {
-		say("%s: round %d of %d", c.name(stepScaleOut), round+1, c.rounds)
-		theirs, err := timed(ctx, "scale-out by script", c.script.scaleOut)
+		measure.Logf("%s: round %d of %d", c.name(stepScaleOut), round+1, c.rounds)
+		theirs, err := measure.Seconds(ctx, "scale-out by script", c.script.scaleOut)
 		if err != nil {
 			return err
 		}
-		ours, err := timed(ctx, "scale-out by Quorate", c.ours.scaleOut)
+		ours, err := measure.Seconds(ctx, "scale-out by Quorate", c.ours.scaleOut)
 		if err != nil {
 			return err
 		}
 		c.scriptScaleOuts, c.ourScaleOuts = append(c.scriptScaleOuts, theirs), append(c.ourScaleOuts, ours)
 		if round == c.rounds-1 {
-			c.add(row{c.name(stepScaleOut), "s", "script", c.ourScaleOuts, c.scriptScaleOuts, 1.2})
-			if !c.backup { // Nothing else needs three members.
-				return nil
-			}
+			c.rows.Add(c.name(stepScaleOut), "s", "script", c.ourScaleOuts, c.scriptScaleOuts, 1.2)
+			break // Nothing else needs three members.
 		}
 		var both errgroup.Group
 		both.Go(func() error { return c.script.scaleIn(ctx) })
@@ -207,13 +184,12 @@ func (c *comparison) compareScaleOuts(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.ours.createBackup(ctx)
+	return nil
 }
 
-// onLoopback compares a backup with its script, and shows how much the pods cost the other scripts.
+// onLoopback shows how much the pods cost the scripts.
 func (c *comparison) onLoopback(ctx context.Context) (err error) {
-	wanted := strings.Contains(c.steps.String(), "loopback") && c.usesScript()
-	if !wanted && !c.backup {
+	if !strings.Contains(c.steps.String(), "loopback") {
 		return nil
 	}
 	l, err := newLoopback(ctx, c.ours)
@@ -221,51 +197,19 @@ func (c *comparison) onLoopback(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.end()) }()
-	seconds, err := timed(ctx, "restore on loopback", l.restore)
+	seconds, err := measure.Seconds(ctx, "restore on loopback", l.restore)
 	if err != nil {
 		return err
 	}
-	if wanted {
-		c.addOnce(c.name("restore by script in pods"), "s", "loopback", median(column(c.scriptRestores, serving)), seconds, 0)
-	}
-	if c.backup {
-		if err := c.compareBackup(ctx, l); err != nil {
-			return err
-		}
-	}
-	if !wanted || !c.scaleOut {
+	c.rows.AddOnce(c.name("restore by script in pods"), "s", "loopback", measure.Median(column(c.scriptRestores, serving)), seconds, 0)
+	if !c.scaleOut {
 		return nil
 	}
 	if err := pause.For(ctx, 5*time.Second); err != nil { // etcd refuses a new member until the others have been connected for that long.
 		return err
 	}
-	if seconds, err = timed(ctx, "scale-out on loopback", l.scaleOut); err == nil {
-		c.addOnce(c.name(stepScaleOut+" by script in pods"), "s", "loopback", median(c.scriptScaleOuts), seconds, 0)
+	if seconds, err = measure.Seconds(ctx, "scale-out on loopback", l.scaleOut); err == nil {
+		c.rows.AddOnce(c.name(stepScaleOut+" by script in pods"), "s", "loopback", measure.Median(c.scriptScaleOuts), seconds, 0)
 	}
 	return err
-}
-
-func (c *comparison) compareBackup(ctx context.Context, l *loopback) error {
-	result := row{Name: c.name(stepBackup), Unit: "s", Against: "script", Goal: 1}
-	for round := range c.rounds {
-		say("%s: round %d of %d", result.Name, round+1, c.rounds)
-		theirs, err := timed(ctx, "backup by script", l.backUp)
-		if err != nil {
-			return err
-		}
-		// Otherwise, the script's next round would also pay for freeing this object.
-		if err := c.ours.store.Delete(ctx, "saved.age"); err != nil {
-			return err
-		}
-		peak := c.watchMemory(ctx)
-		ours, err := timed(ctx, "backup by Quorate", c.ours.backUp)
-		c.backupMiB = max(c.backupMiB, peak())
-		if err != nil {
-			return err
-		}
-		result.Values, result.Baselines = append(result.Values, ours), append(result.Baselines, theirs)
-	}
-	c.backupSeconds = median(result.Values)
-	c.add(result)
-	return nil
 }

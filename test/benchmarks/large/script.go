@@ -26,6 +26,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 	"github.com/quorate/quorate/test/harness/realnode"
@@ -146,7 +147,7 @@ func (s *script) restore(ctx context.Context) error {
 	if err := s.awaitGone(ctx, 0, 1, 2); err != nil {
 		return err
 	}
-	say("%6.1fs The members have stopped.", time.Since(began).Seconds())
+	measure.Logf("%6.1fs The members have stopped.", time.Since(began).Seconds())
 	if err := s.scale(ctx, 3, link.URL); err != nil {
 		return err
 	}
@@ -154,7 +155,7 @@ func (s *script) restore(ctx context.Context) error {
 		if err := s.awaitRestored(ctx, ordinal); err != nil {
 			return err
 		}
-		say("%6.1fs %s has restored the snapshot.", time.Since(began).Seconds(), s.pod(ordinal))
+		measure.Logf("%6.1fs %s has restored the snapshot.", time.Since(began).Seconds(), s.pod(ordinal))
 	}
 	return nil
 }
@@ -204,7 +205,8 @@ func (s *script) opening(ctx context.Context) (longest float64, _ error) {
 		if opened.IsZero() {
 			return 0, fmt.Errorf("the log of %s does not show etcd's start: %.500s%s", s.pod(ordinal), log.Stdout, log.Stderr)
 		}
-		say("etcd in %s started at %s, and opened its database in %.2f s", s.pod(ordinal), began.Format("15:04:05.0"), opened.Sub(began).Seconds())
+		measure.Logf("etcd in %s started at %s, and opened its database in %.2f s",
+			s.pod(ordinal), began.Format("15:04:05.0"), opened.Sub(began).Seconds())
 		longest = max(longest, opened.Sub(began).Seconds())
 	}
 	return longest, nil
@@ -222,7 +224,7 @@ func (s *script) scaleOut(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		say("%6.1fs Added the learner %s.", time.Since(began).Seconds(), s.pod(ordinal))
+		measure.Logf("%6.1fs Added the learner %s.", time.Since(began).Seconds(), s.pod(ordinal))
 		if err := s.scale(ctx, ordinal+1, ""); err != nil {
 			return err
 		}
@@ -233,7 +235,7 @@ func (s *script) scaleOut(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		say("%6.1fs Promoted %s.", time.Since(began).Seconds(), s.pod(ordinal))
+		measure.Logf("%6.1fs Promoted %s.", time.Since(began).Seconds(), s.pod(ordinal))
 	}
 	return s.awaitServing(ctx, 0, 3, 4)
 }

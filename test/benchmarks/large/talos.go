@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 	sim "github.com/quorate/quorate/test/harness/faketalos"
 	"github.com/quorate/quorate/test/harness/restoreworld"
@@ -37,7 +38,7 @@ func (b *bench) talos(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	r := row{Name: fmt.Sprintf("%s, %d MiB", stepTalos, large.mib), Unit: "s", Against: fmt.Sprintf("%d MiB", small.mib), Goal: 2}
+	var values, baselines []float64
 	for round := range b.rounds {
 		baseline, err := small.restore(ctx, round, false)
 		if err != nil {
@@ -47,9 +48,9 @@ func (b *bench) talos(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		r.Values, r.Baselines = append(r.Values, value), append(r.Baselines, baseline)
+		values, baselines = append(values, value), append(baselines, baseline)
 	}
-	b.add(r)
+	b.rows.Add(fmt.Sprintf("%s, %d MiB", stepTalos, large.mib), "s", fmt.Sprintf("%d MiB", small.mib), values, baselines, 2)
 	return nil
 }
 
@@ -65,7 +66,7 @@ type talosCluster struct {
 func (c *talosCluster) begin(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	say("creating a Talos cluster of %d MiB …", c.mib)
+	measure.Logf("creating a Talos cluster of %d MiB …", c.mib)
 	if c.dir, err = os.MkdirTemp("", "large-"); err != nil {
 		return err
 	}
@@ -125,7 +126,7 @@ func (c *talosCluster) restore(ctx context.Context, round int, isLast bool) (sec
 	}
 	syscall.Sync()
 	name := fmt.Sprintf("Talos restore of %d MiB, round %d", c.mib, round+1)
-	say("%s …", name)
+	measure.Logf("%s …", name)
 	order, earlier := restoreworld.Order(fmt.Sprint("round-", round), restoreworld.Backup, c.snapshot), len(c.Calls("Reset"))
 	if err := c.Client.Create(ctx, order); err != nil {
 		return 0, err
@@ -136,7 +137,7 @@ func (c *talosCluster) restore(ctx context.Context, round int, isLast bool) (sec
 		if seconds, err = c.writeUntilReset(running, earlier); err != nil {
 			return err
 		}
-		if say("%s: read-only for %.2f s before the first reset", name, seconds); isLast {
+		if measure.Logf("%s: read-only for %.2f s before the first reset", name, seconds); isLast {
 			return errMeasured
 		}
 		return nil
@@ -166,7 +167,7 @@ func (c *talosCluster) followRestore(ctx context.Context, op *v1alpha1.TalosOper
 	if op.Status.Phase == v1alpha1.PhasePaused {
 		return errors.New(op.Status.FailureReason)
 	}
-	say("        %s", op.Status.EtcdRestore.Message)
+	measure.Logf("        %s", op.Status.EtcdRestore.Message)
 	return nil
 }
 

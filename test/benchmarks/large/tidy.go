@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
@@ -42,7 +43,7 @@ func follow[T client.Object](ctx context.Context, c client.Client, o T, report f
 			return nil
 		}
 		if text != last {
-			say("%6.1fs %.240s", time.Since(began).Seconds(), text)
+			measure.Logf("%6.1fs %.240s", time.Since(began).Seconds(), text)
 		}
 		last = text
 		return errors.New(text)

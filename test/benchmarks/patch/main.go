@@ -14,21 +14,14 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/world"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	err := run(ctx, os.Args[1:])
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "patch:", err)
-		os.Exit(1)
-	}
+	measure.Main(func(ctx context.Context) error { return run(ctx, os.Args[1:]) })
 }
 
 func run(ctx context.Context, args []string) error {
@@ -60,7 +53,7 @@ func bench(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "measuring PATCH …")
-	if err := measure(ctx, sides); err != nil {
+	if err := measureSides(ctx, sides); err != nil {
 		return err
 	}
 	if err := proven(ctx, sides); err != nil {

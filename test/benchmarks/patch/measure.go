@@ -12,9 +12,9 @@ const (
 	patches = 4_000
 )
 
-// measure lets the sides patch one after the other, in an order that is drawn
+// measureSides lets the sides patch one after the other, in an order that is drawn
 // anew each time: whatever a side leaves behind for its successor, all get it.
-func measure(ctx context.Context, sides []*side) error {
+func measureSides(ctx context.Context, sides []*side) error {
 	for n := range warmUp + patches {
 		for _, i := range rand.Perm(len(sides)) {
 			began := time.Now()

@@ -76,7 +76,7 @@ func benchOwnRules(ctx context.Context, out io.Writer) (err error) {
 			return err
 		}
 		fmt.Fprintln(os.Stderr, "measuring PATCH …")
-		if err := measure(ctx, sides); err != nil {
+		if err := measureSides(ctx, sides); err != nil {
 			return err
 		}
 		for i, s := range sides {

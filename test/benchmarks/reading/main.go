@@ -2,14 +2,13 @@
 // restoring the file with etcdutl, starting etcd and asking it. The request is made by etcd's client, which is
 // faster than starting etcdctl. Both sides find the file in the page cache, if it fits.
 //
-// With the argument saving, it measures quorate backup save and usage on the same database instead.
+// It also measures the memory of quorate backup keys and usage.
 //
 // BENCH_MIB sets the size of the database. It prints seconds and MiB as JSON; `make bench` makes ratios of them.
 package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,17 +16,14 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/test/benchmarks/database"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 	"github.com/quorate/quorate/test/harness/product"
 )
@@ -40,22 +36,13 @@ const (
 	prefix = database.KeyPrefix + "ab"
 )
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "reading:", err)
-		os.Exit(1)
-	}
-}
+func main() { measure.Main(run) }
 
 // samples have the seconds of each round, and the peak of anonymous memory in MiB.
 type samples struct {
-	MiB                              int
-	Get, GetTenth, Etcd              []float64
-	GetPeak, AllKeysPeak             []float64
-	Save, SaveRaw, Script, UsagePeak []float64
+	MiB                             int
+	Get, GetTenth, Etcd             []float64
+	GetPeak, AllKeysPeak, UsagePeak []float64
 }
 
 type bench struct {
@@ -65,19 +52,15 @@ type bench struct {
 
 func run(ctx context.Context) (err error) {
 	var s samples
-	if s.MiB, err = strconv.Atoi(cmp.Or(os.Getenv("BENCH_MIB"), "2048")); err != nil {
-		return fmt.Errorf("read BENCH_MIB: %w", err)
+	if s.MiB, err = measure.Setting("BENCH_MIB", 2048, 10); err != nil {
+		return err
 	}
 	b, err := newBench(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	measure := b.measureReading
-	if slices.Contains(os.Args[1:], "saving") {
-		measure = b.measureSaving
-	}
-	if err := measure(ctx, &s); err != nil {
+	if err := b.measureReading(ctx, &s); err != nil {
 		return err
 	}
 	return json.NewEncoder(os.Stdout).Encode(s)
@@ -151,6 +134,10 @@ func (b *bench) round(ctx context.Context, whole, tenth string, s *samples) erro
 		return err
 	}
 	s.AllKeysPeak = append(s.AllKeysPeak, peak)
+	if _, peak, err = b.ours(ctx, io.Discard, "usage", "--file", whole); err != nil {
+		return err
+	}
+	s.UsagePeak = append(s.UsagePeak, peak)
 	want, seconds, err := b.theirs(ctx, whole)
 	if err != nil {
 		return err
@@ -168,47 +155,11 @@ func (b *bench) round(ctx context.Context, whole, tenth string, s *samples) erro
 
 // ours runs quorate backup, and watches the memory of the command and its worker together.
 func (b *bench) ours(ctx context.Context, out io.Writer, args ...string) (seconds, peak float64, _ error) {
-	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, b.quorate, append([]string{"backup"}, args...)...)
-	cmd.Stdout, cmd.Stderr = out, &stderr
-	began, done, sawWorker := time.Now(), make(chan error), false
-	if err := cmd.Start(); err != nil {
-		return 0, 0, err
-	}
-	go func() { done <- cmd.Wait() }()
-	for tick := time.Tick(10 * time.Millisecond); ; {
-		select {
-		case <-tick:
-			mib, processes := anonymous(strconv.Itoa(cmd.Process.Pid))
-			peak, sawWorker = max(peak, mib), sawWorker || processes > 1
-		case err := <-done:
-			if err != nil {
-				return 0, 0, fmt.Errorf("quorate backup %s: %w: %s", args[0], err, &stderr)
-			}
-			if !sawWorker {
-				return 0, 0, errors.New("measure the memory: /proc does not show the worker")
-			}
-			return time.Since(began).Seconds(), peak, nil
-		}
-	}
-}
-
-// anonymous returns the RssAnon of a process and its descendants, and their number.
-func anonymous(pid string) (mib float64, processes int) {
-	status, _ := os.ReadFile("/proc/" + pid + "/status") // The process may have ended.
-	if _, rest, found := strings.Cut(string(status), "RssAnon:"); found {
-		kib, _ := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-		mib, processes = kib/1024, 1
-	}
-	lists, _ := filepath.Glob("/proc/" + pid + "/task/*/children")
-	for _, list := range lists {
-		children, _ := os.ReadFile(list)
-		for child := range strings.FieldsSeq(string(children)) {
-			more, count := anonymous(child)
-			mib, processes = mib+more, processes+count
-		}
-	}
-	return mib, processes
+	cmd.Stdout = out
+	began := time.Now()
+	peak, err := measure.RunWithWorker(cmd)
+	return time.Since(began).Seconds(), peak, err
 }
 
 func (b *bench) theirs(ctx context.Context, path string) (found []entry, seconds float64, err error) {

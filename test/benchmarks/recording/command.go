@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 	"github.com/quorate/quorate/test/harness/process"
@@ -79,12 +79,16 @@ func (c *commandCost) measure(ctx context.Context, binary, dir string, writer *c
 	if err := awaitLine(ctx, log, "Every change is recorded"); err != nil {
 		return err
 	}
-	pid, revision := strconv.Itoa(command.PID()), int64(1)
-	for range setting("BENCH_ROUNDS", 3) {
+	pid, revision := command.PID(), int64(1)
+	rounds, err := measure.Setting("BENCH_ROUNDS", 3, 1)
+	if err != nil {
+		return err
+	}
+	for range rounds {
 		const period = v1alpha1.DefaultContinuousInterval
-		before, beforeErr := cpuTime(pid)
+		before, beforeErr := measure.CPUTime(pid)
 		_, reached, writeErr := write(ctx, writer, period)
-		after, afterErr := cpuTime(pid)
+		after, afterErr := measure.CPUTime(pid)
 		if err := errors.Join(beforeErr, writeErr, afterErr); err != nil {
 			return err
 		}
@@ -93,13 +97,11 @@ func (c *commandCost) measure(ctx context.Context, binary, dir string, writer *c
 		}
 		c.CPU, revision = append(c.CPU, 100*(after-before).Seconds()/period.Seconds()), reached
 	}
-	c.Peak = mibOf(pid, highWater)
+	c.Peak = measure.StatusMiB(pid, "VmHWM")
 
-	watching, stop := context.WithCancel(ctx)
-	watched := watchMemory(watching, command.PID())
+	stop := watchMemory(pid)
 	err = errors.Join(command.Signal(syscall.SIGUSR1), awaitLine(ctx, log, "it was requested"))
-	stop()
-	c.PeakInSnapshot = <-watched
+	c.PeakInSnapshot = stop()
 	ranges, listErr := exec.CommandContext(ctx, binary, "backup", "list", "--ranges", "--store", dir, "--identity", identity).Output()
 	if listErr == nil && !strings.Contains(string(ranges), fmt.Sprintf(" 1-%d ", revision)) {
 		listErr = fmt.Errorf("not all %d revisions were recorded: %s", revision, ranges)

@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 )
 
@@ -27,12 +26,11 @@ spec:
   schedule: "0 0 29 2 *"
   identityRef: {name: vault}
   objectStore: {endpoint: %[2]q, bucket: %[3]s, prefix: %[1]s, credentialsRef: {name: vault}}
+  compression: zstd
   continuous: {}
 `
 
 const fleetRounds = 3
-
-var resident = regexp.MustCompile(`VmRSS:\s+(\d+) kB`)
 
 // fleet compares many recordings of one write a second with a tenth of them. They share one etcd.
 type fleet struct {
@@ -80,11 +78,11 @@ func (c *cost) measure(ctx context.Context, in installation, writer *clientv3.Cl
 	if err := in.awaitRecorded(ctx, &v1alpha1.ExternalEtcdBackup{}, make([]int64, backups)); err != nil {
 		return err
 	}
-	pid, revision := strconv.Itoa(in.Managers()[0].PID()), int64(0)
+	pid, revision := in.Managers()[0].PID(), int64(0)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for range fleetRounds {
-		before, beforeErr := cpuTime(pid)
+		before, beforeErr := measure.CPUTime(pid)
 		began := time.Now()
 		for range v1alpha1.DefaultContinuousInterval / time.Second {
 			answer, err := writer.Put(ctx, "/orders", strings.Repeat("v", 1<<10))
@@ -94,29 +92,12 @@ func (c *cost) measure(ctx context.Context, in installation, writer *clientv3.Cl
 			revision = answer.Header.Revision
 			<-tick.C
 		}
-		after, afterErr := cpuTime(pid)
+		after, afterErr := measure.CPUTime(pid)
 		if err := errors.Join(beforeErr, afterErr); err != nil {
 			return err
 		}
 		c.CPU = append(c.CPU, 1000*(after-before).Seconds()/time.Since(began).Seconds())
-		c.Memory = append(c.Memory, mibOf(pid, resident))
+		c.Memory = append(c.Memory, measure.StatusMiB(pid, "VmRSS"))
 	}
 	return in.awaitRecorded(ctx, &v1alpha1.ExternalEtcdBackup{}, slices.Repeat([]int64{revision}, backups))
-}
-
-// cpuTime includes the children that have ended.
-func cpuTime(pid string) (total time.Duration, _ error) {
-	stat, err := os.ReadFile("/proc/" + pid + "/stat")
-	if err != nil {
-		return 0, err
-	}
-	_, afterName, _ := strings.Cut(string(stat), ") ")
-	for _, field := range strings.Fields(afterName)[11:15] { // These are utime, stime, cutime and cstime.
-		ticks, err := strconv.Atoi(field)
-		if err != nil {
-			return 0, err
-		}
-		total += time.Duration(ticks) * 10 * time.Millisecond
-	}
-	return total, nil
 }

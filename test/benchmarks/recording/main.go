@@ -2,18 +2,19 @@
 // memory with many recording Etcds. It prints JSON for test/benchmarks/runner. With the argument command, it measures
 // quorate backup run instead.
 //
-// BENCH_ROUNDS, BENCH_SECONDS, BENCH_ETCDS and BENCH_FLEET make a run smaller. 0 rounds, Etcds or backups skip that part.
+// BENCH_ROUNDS, BENCH_SECONDS, BENCH_ETCDS and BENCH_FLEET make a run smaller. BENCH_STEPS is a regular expression that selects among the
+// steps latency, etcds and fleet.
 package main
 
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"os/signal"
-	"strconv"
-	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/test/benchmarks/measure"
 )
 
 type samples struct {
@@ -26,22 +27,7 @@ type samples struct {
 	Fleet fleet   `json:"fleet"`
 }
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "recording:", err)
-		os.Exit(1)
-	}
-}
-
-func setting(name string, otherwise int) int {
-	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
-		return n
-	}
-	return otherwise
-}
+func main() { measure.Main(run) }
 
 func run(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "quorate-recording-")
@@ -52,19 +38,29 @@ func run(ctx context.Context) error {
 	if len(os.Args) > 1 && os.Args[1] == "command" {
 		return measureCommand(ctx, dir)
 	}
-	s, period := samples{Etcds: setting("BENCH_ETCDS", 50)}, time.Duration(setting("BENCH_SECONDS", 6))*time.Second
-	if rounds := setting("BENCH_ROUNDS", 7); rounds > 0 {
+	rounds, roundsErr := measure.Setting("BENCH_ROUNDS", 7, 1)
+	seconds, secondsErr := measure.Setting("BENCH_SECONDS", 6, 1)
+	etcds, etcdsErr := measure.Setting("BENCH_ETCDS", 50, 1)
+	backups, backupsErr := measure.Setting("BENCH_FLEET", 250, 10)
+	steps, stepsErr := measure.Steps()
+	if err := errors.Join(roundsErr, secondsErr, etcdsErr, backupsErr, stepsErr); err != nil {
+		return err
+	}
+	s, period := samples{}, time.Duration(seconds)*time.Second
+	if steps.MatchString("latency") {
 		if err := s.measureLatency(ctx, dir, rounds, period); err != nil {
 			return fmt.Errorf("measure the latency: %w", err)
 		}
 	}
-	if s.Etcds > 0 {
+	if steps.MatchString("etcds") {
+		s.Etcds = etcds
 		s.Peak, err = withInstallation(ctx, dir, func(ctx context.Context, in installation) error { return s.recordEtcds(ctx, in, 3*period) })
 		if err != nil {
 			return fmt.Errorf("measure the memory: %w", err)
 		}
 	}
-	if s.Fleet.Size = setting("BENCH_FLEET", 250); s.Fleet.Size > 0 {
+	if steps.MatchString("fleet") {
+		s.Fleet.Size = backups
 		s.Fleet.Peak, err = withInstallation(ctx, dir, func(ctx context.Context, in installation) error { return s.Fleet.measure(ctx, in, dir) })
 		if err != nil {
 			return fmt.Errorf("measure the fleet: %w", err)

@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,6 +20,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/reconcilers/etcd"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/fakenode/wrap"
 	"github.com/quorate/quorate/test/harness/s3"
@@ -61,6 +59,7 @@ spec:
   schedule: "0 0 29 2 *"
   identityRef: {name: vault}
   objectStore: {endpoint: %[2]q, bucket: %[3]s, prefix: %[1]s, credentialsRef: {name: vault}}
+  compression: zstd
   continuous: {interval: 5s}
 `
 
@@ -111,10 +110,10 @@ func withInstallation(ctx context.Context, dir string, use func(context.Context,
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
-	watched := watchMemory(ctx, w.Managers()[0].PID())
+	stop := watchMemory(w.Managers()[0].PID())
 	err = use(ctx, installation{w, admin, server.Endpoint, identity})
 	cancel()
-	return <-watched, err
+	return stop(), err
 }
 
 // addTenants applies a template for each of the first tenants.
@@ -190,35 +189,8 @@ func (in installation) awaitRecorded(ctx context.Context, kind v1alpha1.Backup, 
 	return nil
 }
 
-// watchMemory gives, once ctx has ended, the largest sum of a process's peak memory and its children's anonymous
+// watchMemory finds the largest sum of a process's peak memory and its children's anonymous
 // memory, in MiB. The children map the same program, whose pages count once.
-func watchMemory(ctx context.Context, pid int) <-chan float64 {
-	peak := make(chan float64, 1)
-	go func() {
-		most := 0.0
-		for pause.For(ctx, 50*time.Millisecond) == nil {
-			sum := mibOf(strconv.Itoa(pid), highWater)
-			lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-			for _, list := range lists {
-				children, _ := os.ReadFile(list) // The thread may have ended.
-				for _, child := range strings.Fields(string(children)) {
-					sum += mibOf(child, anonymous)
-				}
-			}
-			most = max(most, sum)
-		}
-		peak <- most
-	}()
-	return peak
-}
-
-var highWater, anonymous = regexp.MustCompile(`VmHWM:\s+(\d+) kB`), regexp.MustCompile(`RssAnon:\s+(\d+) kB`)
-
-func mibOf(pid string, field *regexp.Regexp) float64 {
-	status, _ := os.ReadFile("/proc/" + pid + "/status") // The process may have ended.
-	if found := field.FindSubmatch(status); found != nil {
-		kib, _ := strconv.ParseFloat(string(found[1]), 64)
-		return kib / 1024
-	}
-	return 0
+func watchMemory(pid int) (stop func() float64) {
+	return measure.WatchPeak(50*time.Millisecond, func() float64 { return measure.StatusMiB(pid, "VmHWM") + measure.DescendantsMiB(pid) })
 }

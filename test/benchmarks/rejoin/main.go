@@ -9,17 +9,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/signal"
+
+	"github.com/quorate/quorate/test/benchmarks/measure"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := run(ctx, os.Args[1:])
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "rejoin:", err)
-		os.Exit(1)
-	}
+	measure.Main(func(ctx context.Context) error { return run(ctx, os.Args[1:]) })
 }
 
 func run(ctx context.Context, args []string) error {
@@ -34,7 +29,7 @@ func run(ctx context.Context, args []string) error {
 		return fmt.Errorf("make a folder for disks: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	samples, err := measure(ctx, args[0], dir)
+	samples, err := measureStarts(ctx, args[0], dir)
 	if err != nil {
 		return err
 	}

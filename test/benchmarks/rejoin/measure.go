@@ -45,8 +45,8 @@ var paths = []path{
 	{"no answer, no tombstone", nil, false, "start", "disk"},
 }
 
-// measure takes each path and the recipe in turn, round by round.
-func measure(ctx context.Context, guard, dir string) ([]*samples, error) {
+// measureStarts takes each path and the recipe in turn, round by round.
+func measureStarts(ctx context.Context, guard, dir string) ([]*samples, error) {
 	db := filepath.Join(dir, "db")
 	if err := writeDB(db); err != nil {
 		return nil, err

@@ -6,20 +6,14 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
-	"path/filepath"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/test/benchmarks/measure"
 )
 
 const rounds = 3
@@ -33,20 +27,12 @@ type sides struct {
 	Peak []float64 `json:"peak"`
 }
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "replay:", err)
-		os.Exit(1)
-	}
-}
+func main() { measure.Main(run) }
 
 func run(ctx context.Context) (err error) {
-	count, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_BENCH_CHANGES"), "1000000"))
-	if err != nil || count < 10 {
-		return errors.New("QUORATE_BENCH_CHANGES must be a number of at least 10")
+	count, err := measure.Setting("QUORATE_BENCH_CHANGES", 1_000_000, 10)
+	if err != nil {
+		return err
 	}
 	dir, err := os.MkdirTemp("", "replay-")
 	if err != nil {
@@ -68,11 +54,9 @@ func run(ctx context.Context) (err error) {
 	out := sides{Changes: count}
 	for i := range rounds {
 		fmt.Fprintf(os.Stderr, "round %d of %d …\n", i+1, rounds)
-		stop, peak := make(chan struct{}), make(chan int64)
-		go func() { peak <- watch(stop) }()
+		stop := measure.WatchPeak(20*time.Millisecond, func() float64 { return measure.AnonymousMiB(os.Getpid()) })
 		long, keys, err := replay(ctx, all)
-		close(stop)
-		if out.Peak = append(out.Peak, float64(<-peak)/(1<<20)); err != nil {
+		if out.Peak = append(out.Peak, stop()); err != nil {
 			return err
 		}
 		short, _, err := replay(ctx, tenth)
@@ -86,38 +70,4 @@ func run(ctx context.Context) (err error) {
 		out.Replay, out.Tenth, out.Apply = append(out.Replay, long.Seconds()), append(out.Tenth, short.Seconds()), append(out.Apply, online.Seconds())
 	}
 	return json.NewEncoder(os.Stdout).Encode(out)
-}
-
-// watch returns the most anonymous memory of this process and its workers, in bytes, until it is stopped.
-func watch(stop <-chan struct{}) (peak int64) {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		sum := anonymous("self")
-		lists, _ := filepath.Glob("/proc/self/task/*/children")
-		for _, list := range lists {
-			children, _ := os.ReadFile(list) // The thread may have ended.
-			for pid := range strings.FieldsSeq(string(children)) {
-				if command, _ := os.ReadFile("/proc/" + pid + "/cmdline"); strings.Contains(string(command), snapshot.Role) {
-					sum += anonymous(pid)
-				}
-			}
-		}
-		peak = max(peak, sum)
-		select {
-		case <-stop:
-			return peak
-		case <-tick.C:
-		}
-	}
-}
-
-func anonymous(pid string) int64 {
-	data, _ := os.ReadFile("/proc/" + pid + "/status")
-	_, rest, found := strings.Cut(string(data), "RssAnon:")
-	if !found {
-		return 0
-	}
-	kib, _ := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-	return kib << 10
 }

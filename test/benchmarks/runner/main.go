@@ -23,8 +23,8 @@ type group struct {
 	run  func(ctx context.Context) ([]Row, error)
 }
 
-// onRequest is the group that runs only if ONLY selects it. It needs root and 40 GiB of disk.
-const onRequest = "large"
+// onRequest has the groups that run only if ONLY selects them. They need up to 40 GiB of disk, and large needs root.
+var onRequest = []string{"maximum", "large"}
 
 func groups() []group {
 	return []group{
@@ -37,14 +37,14 @@ func groups() []group {
 		{"rejoin", rejoinRows},
 		{"idle", idleRows},
 		{"shrink", shrinkRows},
-		{"sealing", sealingRows},
+		programGroup("compression", "compression"),
 		{"reading", readingRows},
-		{"saving", savingRows},
 		{"replay", replayRows},
 		{"outage", outageRows},
 		{"recording", recordingRows},
 		{"backup-run", commandRows},
-		{onRequest, largeRows},
+		programGroup("maximum", "compression", "maximum"),
+		programGroup("large", "large"),
 	}
 }
 
@@ -65,7 +65,7 @@ func run(ctx context.Context, only string) error {
 	}
 	var rows []Row
 	for _, g := range groups() {
-		if !pattern.MatchString(g.name) || g.name == onRequest && only == "" {
+		if !pattern.MatchString(g.name) || slices.Contains(onRequest, g.name) && only == "" {
 			continue
 		}
 		fmt.Fprintf(os.Stderr, "measuring %s …\n", g.name)

@@ -14,22 +14,14 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/signal"
-	"syscall"
 
+	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/fakenode/wrap"
 	"github.com/quorate/quorate/test/harness/world"
 )
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := run(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, "shrink:", err)
-		os.Exit(1)
-	}
-}
+func main() { measure.Main(run) }
 
 // rounds is how often each side is measured, in turn.
 const rounds = 6
