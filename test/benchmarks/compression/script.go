@@ -29,8 +29,7 @@ func (b *bench) plainScript() script {
 func (b *bench) zstdScript() script {
 	return script{
 		b, "script-zstd", "zstd -1 -c saved.db | ./age -r " + b.recipient + " -o saved.age",
-		// Seeking over the unused ends of pages would take longer than writing them.
-		"./age -d -i identity saved.age | zstd -d --no-sparse -o saved.db",
+		"./age -d -i identity saved.age | zstd -d -o saved.db",
 	}
 }
 
