@@ -37,7 +37,11 @@ func (h *Held) AcquiredAt() time.Time { return h.acquired }
 // right before each act. ErrLost: the lock is somebody else's, of a later process of
 // the same identity, or too near its end; any other error means that it is not known.
 func (h *Held) Check(ctx context.Context) error {
-	if err := h.check(ctx); err != nil {
+	err := h.check(ctx)
+	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+		err = h.check(ctx) // The other write may have been a renewal of this same hold.
+	}
+	if err != nil {
 		return fmt.Errorf("check the lock of cluster %s for %q: %w", h.cluster, h.is.operation, err)
 	}
 	return nil
@@ -54,18 +58,10 @@ func (h *Held) check(ctx context.Context) error {
 		return fmt.Errorf("%w: it expires at %s, with less than a third of its %s duration left; acquire it again",
 			ErrLost, is.expires().UTC().Format(time.RFC3339), is.duration)
 	case is.renewable(now):
-		return h.renew(ctx, lease, now)
+		lease.Spec.RenewTime = &metav1.MicroTime{Time: now}
+		return h.locks.write(ctx, lease, true)
 	}
 	return nil
-}
-
-func (h *Held) renew(ctx context.Context, lease *coordinationv1.Lease, now time.Time) error {
-	lease.Spec.RenewTime = &metav1.MicroTime{Time: now}
-	err := h.locks.write(ctx, lease, true)
-	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
-		return fmt.Errorf("%w: the Lease was modified concurrently: %w", ErrLost, err)
-	}
-	return err
 }
 
 // own is the Lease as it is now, if this hold is still in it.

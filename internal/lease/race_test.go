@@ -75,8 +75,6 @@ func between(w *world, do func()) *Locks {
 }
 
 func TestWhatChangesBeforeTheWriteIsNotOverwritten(t *testing.T) {
-	const conflict = `update Lease media/quorate-prod: Operation cannot be fulfilled on leases.coordination.k8s.io ` +
-		`"quorate-prod": object was modified`
 	lose := func(l *coordinationv1.Lease) {
 		l.Spec.HolderIdentity, l.Spec.LeaseTransitions = new("other"), new(int32(9))
 	}
@@ -100,7 +98,7 @@ func TestWhatChangesBeforeTheWriteIsNotOverwritten(t *testing.T) {
 			change: lose,
 			act:    func(t *testing.T, _ *Locks, h *Held) error { return h.Check(t.Context()) },
 			want: `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock was lost: ` +
-				`the Lease was modified concurrently: ` + conflict,
+				`it was held by quorate for "remove talosmachine cp-2", fence 5, and is now held by other for "remove talosmachine cp-2", fence 9`,
 			is: ErrLost,
 		},
 		"giving back": {
@@ -128,5 +126,21 @@ func TestWhatChangesBeforeTheWriteIsNotOverwritten(t *testing.T) {
 				t.Errorf("the Lease is %s, want what the other wrote: %s", read(got, 0), read(want, 0))
 			}
 		})
+	}
+}
+
+// A background renewal runs beside the checks of the work that holds the lock.
+func TestConcurrentRenewalDoesNotLoseTheHold(t *testing.T) {
+	w := newWorld(t)
+	background := take(t, w.process("quorate"), removeCP2)
+	foreground := *background
+	foreground.locks = between(w, func() {
+		if err := background.Check(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	w.after(15 * time.Second)
+	if err := foreground.Check(t.Context()); err != nil {
+		t.Error(err)
 	}
 }
