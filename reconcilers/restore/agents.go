@@ -199,7 +199,8 @@ func runsOn(set *appsv1.DaemonSet, node *corev1.Node) bool {
 	// A DaemonSet's pods tolerate the taints of an unhealthy node.
 	_, untolerated := scheduling.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, template.Spec.Tolerations,
 		func(t *corev1.Taint) bool {
-			return !toleratedTaints[t.Key] && (t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute)
+			isTolerated := toleratedTaints[t.Key] || template.Spec.HostNetwork && t.Key == corev1.TaintNodeNetworkUnavailable
+			return !isTolerated && (t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute)
 		}, true)
 	return !untolerated
 }

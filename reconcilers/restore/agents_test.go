@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -78,6 +79,17 @@ func TestNames(t *testing.T) {
 	}{{3, "a, b, c"}, {2, "a, b and 1 more"}} {
 		if got := conditions.List([]string{"a", "b", "c"}, c.most); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestOnlyAgentsOnTheHostNetworkRunWithoutPodNetwork(t *testing.T) {
+	node, set := &corev1.Node{}, &appsv1.DaemonSet{}
+	node.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeNetworkUnavailable, Effect: corev1.TaintEffectNoSchedule}}
+	for _, hostNetwork := range []bool{true, false} {
+		set.Spec.Template.Spec.HostNetwork = hostNetwork
+		if got := runsOn(set, node); got != hostNetwork {
+			t.Errorf("with hostNetwork=%t: got %t", hostNetwork, got)
 		}
 	}
 }
