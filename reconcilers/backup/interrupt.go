@@ -2,19 +2,17 @@ package backup
 
 import (
 	"context"
-	"maps"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // WatchForWork returns a function that reports whether the backup or its Etcd has changed in a way that starts a reconcile.
 func (h *host) WatchForWork() func(context.Context) bool {
-	backupChanged := h.reconciler.watch(h.backup, func() client.Object { return emptyLike(h.backup) }, func(e event.UpdateEvent) bool {
-		return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() || !maps.Equal(e.ObjectOld.GetAnnotations(), e.ObjectNew.GetAnnotations())
-	})
+	backupChanged := h.reconciler.watch(h.backup, func() client.Object { return emptyLike(h.backup) }, cycle.Edited().Update)
 	of, ok := h.subject.(*etcdSubject)
 	if !ok {
 		return backupChanged

@@ -144,7 +144,7 @@ var workers = cycle.Workers{All: 6, PerNamespace: 2, FirstRetry: time.Second, La
 // Setup lets the manager run the reconciler. Its own writes of the status do not wake
 // it.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
-	edited := builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, cycle.SetBack()))
+	edited := builder.WithPredicates(predicate.Or(cycle.Edited(), cycle.SetBack()))
 	if err := m.Add(&r.backups); err != nil {
 		return fmt.Errorf("set up the recordings: %w", err)
 	}

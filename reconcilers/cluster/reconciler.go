@@ -107,7 +107,7 @@ var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Mi
 func (r *Reconciler) Setup(m ctrl.Manager) error {
 	b := ctrl.NewControllerManagedBy(m).
 		Named("taloscluster").
-		For(&v1alpha1.TalosCluster{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		For(&v1alpha1.TalosCluster{}, builder.WithPredicates(predicate.Or(cycle.Edited(), predicate.LabelChangedPredicate{}))).
 		Watches(&v1alpha1.TalosMachine{}, handler.EnqueueRequestsFromMapFunc(clusterOf))
 	return workers.Complete(b, r, "TalosClusters")
 }

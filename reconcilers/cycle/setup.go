@@ -39,6 +39,13 @@ func (w Workers) Complete(b *builder.Builder, r reconcile.Reconciler, kinds stri
 	return nil
 }
 
+// Edited passes an update of the spec or the annotations, and one to another object of the same name. After an
+// interrupted watch, an informer reports a deletion and a creation as one update, often with the same generation.
+func Edited() predicate.Predicate {
+	recreated := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool { return e.ObjectNew.GetUID() != e.ObjectOld.GetUID() }}
+	return predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, recreated)
+}
+
 // SetBack passes an update in which a restore of the control plane has brought back an earlier version of an object.
 // A controller that ignores changes of the status and does not requeue gets no other sign that work is due again.
 func SetBack() predicate.Predicate {

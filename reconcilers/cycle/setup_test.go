@@ -61,3 +61,21 @@ func TestOnlyAnEarlierVersionIsASetBack(t *testing.T) {
 		}
 	}
 }
+
+func TestEdited(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*v1alpha1.TalosOperation)
+		want   bool
+	}{
+		"status":     {func(o *v1alpha1.TalosOperation) { o.Status.Phase = v1alpha1.PhasePaused }, false},
+		"spec":       {func(o *v1alpha1.TalosOperation) { o.Generation++ }, true},
+		"annotation": {func(o *v1alpha1.TalosOperation) { o.Annotations = map[string]string{"a": "b"} }, true},
+		"recreated":  {func(o *v1alpha1.TalosOperation) { o.UID = "another" }, true},
+	} {
+		was, is := &v1alpha1.TalosOperation{}, &v1alpha1.TalosOperation{}
+		c.change(is)
+		if got := Edited().Update(event.UpdateEvent{ObjectOld: was, ObjectNew: is}); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

@@ -23,7 +23,7 @@ func (r *Reconciler) setupKeyRestores(m ctrl.Manager) error {
 	restoresKeys := predicate.NewPredicateFuncs(func(o client.Object) bool {
 		return o.(*v1alpha1.EtcdOperation).Spec.Kind == v1alpha1.OperationRestoreKeys
 	})
-	changes := predicate.Or(predicate.GenerationChangedPredicate{}, cycle.SetBack())
+	changes := predicate.Or(cycle.Edited(), cycle.SetBack())
 	b := ctrl.NewControllerManagedBy(m).Named("keyrestore").For(&v1alpha1.EtcdOperation{}, builder.WithPredicates(restoresKeys, changes))
 	return keyrestore.Workers.Complete(b, &keyrestore.Reconciler{
 		Client: r.Client, Cache: r.cache(), Live: r.Live, Clock: r.Clock, Operations: r.newOperations(), Metrics: r.collectors(), Interlock: r.Gate,

@@ -68,7 +68,7 @@ var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Mi
 func (r *Reconciler) Setup(m ctrl.Manager) error {
 	b := ctrl.NewControllerManagedBy(m).
 		Named("etcd").
-		For(&v1alpha1.Etcd{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		For(&v1alpha1.Etcd{}, builder.WithPredicates(predicate.Or(cycle.Edited(), predicate.LabelChangedPredicate{}))).
 		Owns(&appsv1.StatefulSet{}).
 		// Adopted objects of these three kinds may have no owner.
 		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(instance)).
@@ -79,7 +79,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(instance))
 	b.Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.partners), builder.WithPredicates(predicate.Funcs{UpdateFunc: hasOtherMemberCount}))
 	if r.Recovery {
-		b.Watches(&v1alpha1.EtcdOperation{}, handler.EnqueueRequestsFromMapFunc(operated), builder.WithPredicates(predicate.GenerationChangedPredicate{}))
+		b.Watches(&v1alpha1.EtcdOperation{}, handler.EnqueueRequestsFromMapFunc(operated), builder.WithPredicates(cycle.Edited()))
 		b.Watches(&v1alpha1.EtcdBackup{}, handler.EnqueueRequestsFromMapFunc(backedUp), builder.WithPredicates(answersRequest))
 		if err := r.setupKeyRestores(m); err != nil {
 			return err

@@ -17,7 +17,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -146,11 +145,10 @@ var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Mi
 
 // Setup lets the manager run the reconciler.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
-	changes := predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})
 	b := ctrl.NewControllerManagedBy(m).
 		Named("machine").
-		For(&v1alpha1.TalosMachine{}, builder.WithPredicates(changes)).
-		Watches(&v1alpha1.TalosCluster{}, handler.EnqueueRequestsFromMapFunc(r.machinesOf), builder.WithPredicates(changes))
+		For(&v1alpha1.TalosMachine{}, builder.WithPredicates(cycle.Edited())).
+		Watches(&v1alpha1.TalosCluster{}, handler.EnqueueRequestsFromMapFunc(r.machinesOf), builder.WithPredicates(cycle.Edited()))
 	return workers.Complete(b, r, "TalosMachines")
 }
 

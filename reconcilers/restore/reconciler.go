@@ -19,7 +19,6 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -122,10 +121,9 @@ var workers = cycle.Workers{All: 6, PerNamespace: 4, FirstRetry: 500 * time.Mill
 
 // Setup lets the manager run the reconciler.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
-	changes := predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})
 	b := ctrl.NewControllerManagedBy(m).
 		Named("operation").
-		For(&v1alpha1.TalosOperation{}, builder.WithPredicates(changes))
+		For(&v1alpha1.TalosOperation{}, builder.WithPredicates(cycle.Edited()))
 	return workers.Complete(b, r, "TalosOperations")
 }
 
