@@ -66,7 +66,12 @@ func clusterDomain(content string) string {
 		if len(fields) == 0 || fields[0] != "search" {
 			continue
 		}
-		for _, search := range fields[1:] {
+		searches := fields[1:]
+		// The kubelet writes NAMESPACE.svc.DOMAIN before svc.DOMAIN, and a namespace may be named svc.
+		if len(searches) > 1 && strings.HasPrefix(searches[1], "svc.") && searches[0] == "svc."+searches[1] {
+			searches = searches[1:]
+		}
+		for _, search := range searches {
 			if domain, ok := strings.CutPrefix(search, "svc."); ok {
 				return strings.TrimSuffix(domain, ".")
 			}

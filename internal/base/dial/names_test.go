@@ -15,6 +15,10 @@ func TestClusterDomain(t *testing.T) {
 	for content, want := range map[string]string{
 		"nameserver 10.96.0.10\nsearch plant.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n": "cluster.local",
 		"search plant.svc.k8s.example.com svc.k8s.example.com. k8s.example.com\n":                                  "k8s.example.com",
+		"search svc.svc.cluster.local svc.cluster.local cluster.local\n":                                           "cluster.local",
+		"search svc.svc.svc.example.com svc.svc.example.com svc.example.com\n":                                     "svc.example.com",
+		"search plant.svc.svc.example.com svc.svc.example.com svc.example.com\n":                                   "svc.example.com",
+		"search svc.cluster.local cluster.local svc.example.com\n":                                                 "cluster.local",
 		"search example.com\n":  "",
 		"nameserver 10.0.0.1\n": "",
 	} {

@@ -147,11 +147,14 @@ func sourceURLs(e *v1alpha1.Etcd) []string {
 // hasJoined reports whether an Etcd names the Service or a pod of another one as its source.
 func hasJoined(e *v1alpha1.Etcd, source render.Names) bool {
 	return slices.ContainsFunc(hostsOf(sourceURLs(e)), func(host string) bool {
-		short, _, _ := strings.Cut(host+".", ".svc.") // The host may have the cluster's domain, or end with the namespace.
-		host = strings.TrimSuffix(short, ".") + ".svc"
 		pod, _, _ := strings.Cut(host, ".")
-		return host == source.ServiceHost() || host == source.Host(pod)
+		return isFormOf(host, source.ServiceHost()) || isFormOf(host, source.Host(pod))
 	})
+}
+
+// isFormOf reports whether a host means a name that ends with .svc. The host may have the cluster's domain, or end with the namespace.
+func isFormOf(host, name string) bool {
+	return strings.HasPrefix(host+".", name+".") || host+".svc" == name
 }
 
 func hostsOf(urls []string) (hosts []string) {

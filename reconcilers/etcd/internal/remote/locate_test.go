@@ -120,6 +120,21 @@ func TestNamedHostOfAnotherClusterIsNoMember(t *testing.T) {
 	}
 }
 
+func TestSourceInANamespaceNamedSvc(t *testing.T) {
+	for host, want := range map[string]bool{
+		"main.svc":                   true,
+		"main.svc.svc":               true,
+		"main.svc.svc.cluster.local": true,
+		"main-0.main-peer.svc.svc":   true,
+		"main.svc.example.com":       false,
+		"main.shop.svc":              false,
+	} {
+		if got := hasJoined(joining(etcdIn("shop", "a"), "http://"+host+":2379"), render.Names{Etcd: etcdIn("svc", "a")}); got != want {
+			t.Errorf("%s: got %t, want %t", host, got, want)
+		}
+	}
+}
+
 func TestWhereMembersAreCalled(t *testing.T) {
 	const oldPeer, shopPeer, shopClient = "https://old.example.com:2380", "http://main-0.main-peer.shop.svc:2380", "http://main-0.main-peer.shop.svc:2379"
 	const ownPeer, victim = "http://main-0.main-peer.tenant.svc:2380", "http://victim.example.com:2379"
