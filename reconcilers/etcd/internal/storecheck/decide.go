@@ -105,6 +105,7 @@ func needsAgent(s *state.Observed, e evidence) bool {
 // proxy may start later than the job.
 func decide(s *state.Observed, e evidence) Result {
 	const fixNetwork = "Check that NetworkPolicies, firewalls and DNS let the pods of this namespace reach the object store."
+	const fixProxy = "If they need a proxy, set the chart value restorePods."
 	pod, verdict := s.Names.StoreCheckPod(), Waiting
 	awaitsKubelet := needsAgent(s, e) && e.agent.state == starting && e.waited < maxWait
 	if e.waited >= timeLimit(s) && !awaitsKubelet {
@@ -116,11 +117,11 @@ func decide(s *state.Observed, e evidence) Result {
 	case e.pod.state == opened:
 		return Result{Passed, fmt.Sprintf("Pod %s can read the snapshot.", pod)}
 	case e.pod.state == unreadable: // The seed pod would fail in the same way, so this cannot be waived.
-		return Result{verdict, fmt.Sprintf("Pod %s cannot read the snapshot: %s %s", pod, e.pod.describe(), fixNetwork)}
+		return Result{verdict, fmt.Sprintf("Pod %s cannot read the snapshot: %s %s %s", pod, e.pod.describe(), fixNetwork, fixProxy)}
 	case !needsAgent(s, e) && verdict == Waiting:
 		return Result{Waiting, fmt.Sprintf("Pod %s is checking that the object store is reachable from this namespace.", pod)}
 	case e.pod.state == running:
-		text = fmt.Sprintf("Pod %s has not opened the snapshot in time. %s", pod, fixNetwork)
+		text = fmt.Sprintf("Pod %s has not opened the snapshot in time. %s %s", pod, fixNetwork, fixProxy)
 	case e.agent.state == opened:
 		return Result{Passed, fmt.Sprintf("The agent of %s can read the snapshot.", e.founder)}
 	case e.agent.state == unreadable:

@@ -90,6 +90,9 @@ func TestVerdictAtTheDeadline(t *testing.T) {
 				if got := [3]Verdict{before.Verdict, at.Verdict, waived.Verdict}; got != want {
 					t.Errorf("pod %d, agent %d, limit %s: %v, want %v", pod, agent, limit, got, want)
 				}
+				if (pod == unreadable || pod == running) && !strings.Contains(at.Text, "restorePods") {
+					t.Errorf("pod %d, agent %d: the proxy's setting is not named: %s", pod, agent, at.Text)
+				}
 				if strings.HasSuffix(at.Text, command) != wantsCommand || len(at.Text) > 750 {
 					t.Errorf("pod %d, agent %d: %s", pod, agent, at.Text)
 				}
