@@ -31,6 +31,14 @@ type Options struct {
 	Nodes int
 	// Progress hears what is being done, a line each. Nil means standard error.
 	Progress io.Writer
+	// Kubernetes is a minor version, such as 1.33. Empty means that of the other tests.
+	Kubernetes string
+	// IPv6 leaves the nodes, pods and Services without IPv4 addresses, except on loopback.
+	IPv6 bool
+	// Domain is the cluster's DNS domain. Empty means cluster.local.
+	Domain string
+	// AdmissionPlugins are enabled in addition to those of a kubeadm cluster.
+	AdmissionPlugins []string
 
 	site int // the number in a Network, or 0
 }
@@ -107,7 +115,7 @@ func (c *Cluster) prepare(context.Context) (err error) {
 	if c.claim, err = newClaim(); err != nil {
 		return err
 	}
-	c.files, err = newFiles(c.claim, c.options.Nodes, c.options.site)
+	c.files, err = newFiles(c.claim, c.options)
 	return err
 }
 
@@ -133,7 +141,7 @@ func (c *Cluster) startPlane(ctx context.Context) (err error) {
 	if err := c.powerPlane(ctx); err != nil {
 		return err
 	}
-	if c.door, err = c.plane.forward(net.JoinHostPort(planeAddress, "6443")); err != nil {
+	if c.door, err = c.plane.forward(c.options.addresses().apiServer()); err != nil {
 		return err
 	}
 	if c.Kubeconfig, err = c.files.kubeconfig(c.claim.dir, "admin", "https://"+c.door.Addr().String()); err != nil {

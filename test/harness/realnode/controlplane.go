@@ -21,8 +21,9 @@ type ControlPlaneEtcd struct {
 
 // ControlPlaneEtcd returns the addresses and the folders of the API server's etcd.
 func (c *Cluster) ControlPlaneEtcd() ControlPlaneEtcd {
+	host := c.options.addresses().PlaneHost
 	return ControlPlaneEtcd{
-		Name: planeName, PeerURL: "https://" + planeAddress + ":2380", ClientURL: "https://" + planeAddress + ":2379",
+		Name: planeName, PeerURL: "https://" + host + ":2380", ClientURL: "https://" + host + ":2379",
 		PKI: filepath.Join(c.plane.dir, "pki"), DataDir: filepath.Join(c.plane.dir, "etcd"),
 	}
 }
@@ -57,12 +58,12 @@ func (c *Cluster) StartControlPlane(ctx context.Context) error {
 }
 
 // writeEtcdCertificates writes etcd's own CA and its certificates in kubeadm's layout.
-func writeEtcdCertificates(pki string) error {
+func writeEtcdCertificates(pki, address string) error {
 	ca, err := NewAuthority("etcd-ca")
 	if err != nil {
 		return err
 	}
-	member := Subject{Name: planeName, DNS: []string{planeName, "localhost"}, IPs: []string{planeAddress, "127.0.0.1"}}
+	member := Subject{Name: planeName, DNS: []string{planeName, "localhost"}, IPs: []string{address, "127.0.0.1"}}
 	for name, subject := range map[string]Subject{
 		"etcd/server":             member,
 		"etcd/peer":               member,

@@ -4,6 +4,7 @@ package realnode
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -34,8 +35,8 @@ type Etcd struct {
 	Cluster         *Cluster
 	Namespace, Name string
 	TLS             *tls.Config // nil for plain HTTP
-	// Password is that of root, if authentication is enabled.
-	Password string
+	// User logs in with Password, if that is set. Empty means root.
+	User, Password string
 	// Reload, if it is set, gives a Writer the current credentials after a failure, and for its Check.
 	Reload interface {
 		Load(context.Context) (Etcd, error)
@@ -112,7 +113,7 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 	}
 	user := ""
 	if e.Password != "" {
-		user = "root"
+		user = cmp.Or(e.User, "root")
 	}
 	c, err := clientv3.New(clientv3.Config{
 		Username: user, Password: e.Password, DialTimeout: e.loginTimeout(), MaxCallSendMsgSize: 16 << 20,

@@ -3,6 +3,7 @@
 package realnode
 
 import (
+	"cmp"
 	"embed"
 	"fmt"
 	"os"
@@ -18,21 +19,14 @@ import (
 var sources embed.FS
 
 const (
-	planeName  = "plane"
-	allPods    = "10.78.0.0/16"
-	services   = "10.79.0.0/16"
-	serviceAPI = "10.79.0.1"
+	planeName = "plane"
 	// volumes is how many claims the cluster can satisfy in its life.
 	volumes = 150
 )
 
-// podNetwork differs between the clusters of a Network, so that a test can tell whose pod an address is.
-func (f *files) podNetwork(number int) string { return fmt.Sprintf("10.78.%d.0/24", 32*f.site+number) }
-
 // files writes what the programs read: configuration, certificates, scripts.
 type files struct {
-	nodes     int
-	site      int
+	options   Options
 	claim     *claim
 	authority *Authority
 	templates *template.Template
@@ -42,9 +36,11 @@ type files struct {
 
 // values are what the templates name.
 type values struct {
+	addresses
 	Dir, Cgroup, Name, Address string
-	Plane, Services, DNS       string
-	Pods, AllPods              string
+	Pods, Domain               string
+	IPv6                       bool
+	AdmissionPlugins           []string
 	Sandbox, CoreDNS           string
 	PublicDNS                  string
 	Volumes                    []string
@@ -52,7 +48,7 @@ type values struct {
 	Kubeadm                    *kubeadmValues
 }
 
-func newFiles(claim *claim, nodes, site int) (*files, error) {
+func newFiles(claim *claim, options Options) (*files, error) {
 	authority, err := NewAuthority("nodes")
 	if err != nil {
 		return nil, err
@@ -61,7 +57,7 @@ func newFiles(claim *claim, nodes, site int) (*files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the templates: %w", err)
 	}
-	f := &files{nodes: nodes, site: site, claim: claim, authority: authority, templates: templates}
+	f := &files{options: options, claim: claim, authority: authority, templates: templates}
 	folders := []string{planeName + "/pki/etcd", "images"}
 	for _, volume := range f.values("").Volumes {
 		folders = append(folders, "volumes/"+volume)
@@ -77,10 +73,11 @@ func newFiles(claim *claim, nodes, site int) (*files, error) {
 func (f *files) values(name string) values {
 	v := values{
 		Dir: filepath.Join(f.claim.dir, name), Cgroup: f.claim.cgroup, Name: name,
-		Plane: planeAddress, Services: services, DNS: dnsAddress, AllPods: allPods,
-		Sandbox: pauseImage, CoreDNS: coreDNSImage, DNSReplicas: min(f.nodes, 2), Kubeadm: f.kubeadm,
+		addresses: f.options.addresses(), IPv6: f.options.IPv6, Domain: cmp.Or(f.options.Domain, "cluster.local"),
+		AdmissionPlugins: f.options.AdmissionPlugins,
+		Sandbox:          pauseImage, CoreDNS: coreDNSImage, DNSReplicas: min(f.options.Nodes, 2), Kubeadm: f.kubeadm,
 	}
-	if f.site > 0 {
+	if f.options.site > 0 {
 		v.PublicDNS = routerAddress
 	}
 	for n := range volumes {
@@ -126,7 +123,7 @@ func (f *files) plane() error {
 	}
 	for name, subject := range map[string]Subject{
 		"apiserver": {
-			Name: "kube-apiserver", IPs: []string{planeAddress, serviceAPI, "127.0.0.1"},
+			Name: "kube-apiserver", IPs: []string{v.Plane, v.apiService, "127.0.0.1"},
 			DNS: []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc"},
 		},
 		"admin":    {Name: "admin", Group: "system:masters"},
@@ -136,17 +133,17 @@ func (f *files) plane() error {
 			return err
 		}
 	}
-	if err := writeEtcdCertificates(filepath.Join(v.Dir, "pki")); err != nil {
+	if err := writeEtcdCertificates(filepath.Join(v.Dir, "pki"), v.Plane); err != nil {
 		return err
 	}
-	_, err := f.kubeconfig(v.Dir, "admin", "https://"+planeAddress+":6443")
+	_, err := f.kubeconfig(v.Dir, "admin", "https://"+v.apiServer())
 	return err
 }
 
 // node writes a node's disk. The archives are what it loads when it first has power.
 func (f *files) node(number int, archives []string) error {
 	v := f.values(nodeName(number))
-	v.Address, v.Pods = nodeAddress(number), f.podNetwork(number)
+	v.Address, v.Pods = v.node(number), v.podNetwork(f.options.site, number)
 	if err := os.MkdirAll(filepath.Join(v.Dir, "cni"), 0o755); err != nil {
 		return fmt.Errorf("make the node's folders: %w", err)
 	}
@@ -173,7 +170,7 @@ func (f *files) node(number int, archives []string) error {
 		if err := f.pair(v.Dir, name, subject); err != nil {
 			return err
 		}
-		if _, err := f.kubeconfig(v.Dir, name, "https://"+planeAddress+":6443"); err != nil {
+		if _, err := f.kubeconfig(v.Dir, name, "https://"+v.apiServer()); err != nil {
 			return err
 		}
 	}

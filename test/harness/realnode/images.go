@@ -46,14 +46,15 @@ func (c *Cluster) findTools(ctx context.Context) (err error) {
 	return err
 }
 
-func findTools(ctx context.Context, options Options, flags ...string) (t tools, err error) {
+func findTools(ctx context.Context, options Options) (t tools, err error) {
+	version := "--version=" + options.Kubernetes
 	if t.root, err = product.Root(ctx); err != nil {
 		return t, err
 	}
-	if t.plane, err = t.build(ctx, options, flags...); err != nil {
+	if t.plane, err = t.build(ctx, options, version); err != nil {
 		return t, err
 	}
-	t.nodes, err = t.build(ctx, options, append(flags, "--nodes")...)
+	t.nodes, err = t.build(ctx, options, version, "--nodes")
 	return t, err
 }
 

@@ -36,7 +36,7 @@ type kubeadmValues struct {
 
 // StartKubeadm runs kubeadm init on n1, and kubeadm join --control-plane on the other nodes. After an error nothing is left running.
 func StartKubeadm(ctx context.Context, nodes int) (*Kubeadm, error) {
-	k := &Kubeadm{&Cluster{options: Options{Progress: os.Stderr}}}
+	k := &Kubeadm{&Cluster{options: Options{Progress: os.Stderr, Kubernetes: kubeadmMinor}}}
 	err := k.cluster.runSteps(ctx, []step{
 		{"finding the programs of a node", k.findTools},
 		{"taking a place on this machine", k.cluster.prepare},
@@ -52,7 +52,7 @@ func StartKubeadm(ctx context.Context, nodes int) (*Kubeadm, error) {
 
 func (k *Kubeadm) findTools(ctx context.Context) (err error) {
 	c := k.cluster
-	if c.tools, err = findTools(ctx, c.options, "--version", kubeadmMinor); err != nil {
+	if err := c.findTools(ctx); err != nil {
 		return err
 	}
 	c.tools.kubeadm, err = c.tools.build(ctx, c.options, "--kubeadm")
@@ -169,7 +169,7 @@ func (k *Kubeadm) Join(ctx context.Context, node, running string) error {
 
 // Address returns a node's IP address.
 func (k *Kubeadm) Address(node string) string {
-	return nodeAddress(1 + slices.IndexFunc(k.cluster.nodes, func(m *machine) bool { return m.name == node }))
+	return ipv4.node(1 + slices.IndexFunc(k.cluster.nodes, func(m *machine) bool { return m.name == node }))
 }
 
 // Dir returns a node's working directory, which this process and all nodes see under the same path. The node's disks are below it.

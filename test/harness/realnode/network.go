@@ -17,14 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The addresses of every cluster: its network ends at its own switch.
-const (
-	planeAddress = "10.77.0.1"
-	dnsAddress   = "10.79.0.10"
-)
-
-func nodeAddress(number int) string { return fmt.Sprintf("10.77.0.%d", 10+number) }
-
 // cableScript connects the switch, in whose network it runs, with a node. $1: name,
 // $2: process ID, $3: address, $4: network of its pods. The old cable went with the
 // node's old network, the route with the cable's end or not.
@@ -39,7 +31,8 @@ ip route replace "$4" via "$3"
 func (c *Cluster) connect(number, pid int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
-	return c.plane.configure(ctx, cableScript, nodeName(number), strconv.Itoa(pid), nodeAddress(number), c.files.podNetwork(number))
+	a := c.options.addresses()
+	return c.plane.configure(ctx, cableScript, nodeName(number), strconv.Itoa(pid), a.node(number), a.podNetwork(c.options.site, number))
 }
 
 // configure runs a script in the machine's network. Unlike with run, the script sees this machine's process IDs.

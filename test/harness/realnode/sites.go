@@ -161,7 +161,7 @@ func (n *Network) AddCluster(ctx context.Context, name string, options Options) 
 		return nil, err
 	}
 	n.doors = append(n.doors, door)
-	go relay(door, func() (net.Conn, error) { return c.plane.dial(context.Background(), planeAddress+":6443") })
+	go relay(door, func() (net.Conn, error) { return c.plane.dial(context.Background(), ipv4.apiServer()) })
 	n.contexts.Clusters[name] = &api.Cluster{Server: "https://" + door.Addr().String(), CertificateAuthority: c.Config.CAFile}
 	n.contexts.AuthInfos[name] = &api.AuthInfo{ClientCertificate: c.Config.CertFile, ClientKey: c.Config.KeyFile}
 	n.contexts.Contexts[name] = &api.Context{Cluster: name, AuthInfo: name}

@@ -61,7 +61,9 @@ func (c *Cluster) webhookAddresses(ctx context.Context) ([]string, error) {
 		return nil, fmt.Errorf("the webhook has no ready endpoint: %w", errNotYet)
 	}
 	// Kubelets listen on the same port, so the filter leaves out the nodes' network.
-	connections, err := c.plane.run(ctx, "ss", "-Htn", "state", "established", "dport = :"+port+" and not dst "+planeAddress+"/24")
+	a := c.options.addresses()
+	filter := fmt.Sprintf("dport = :%s and not dst [%s/%d]", port, a.Plane, a.PrefixLength)
+	connections, err := c.plane.run(ctx, "ss", "-Htn", "state", "established", filter)
 	if err != nil {
 		return nil, err
 	}

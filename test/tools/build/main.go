@@ -53,9 +53,9 @@ var errUsage = errors.New("usage")
 
 // request is what the flags ask for.
 type request struct {
-	root, minor, etcd, command, vendor       string
-	store, nodes, helm, linter, wrapped      bool
-	talos, azurite, actionlint, pin, kubeadm bool
+	root, minor, etcd, command, vendor         string
+	store, nodes, helm, linter, wrapped, proxy bool
+	talos, azurite, actionlint, pin, kubeadm   bool
 }
 
 func parse(args []string, stderr io.Writer) (request, error) {
@@ -67,6 +67,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 	flags.BoolVar(&r.store, "s3", false, "an object store, in place of a control plane")
 	flags.StringVar(&r.vendor, "store", "", "the object store with this `name` (minio, garage, seaweedfs or ceph), in place of a control plane")
 	flags.BoolVar(&r.azurite, "azurite", false, "the emulator of Azure Storage, from npm, in place of a control plane")
+	flags.BoolVar(&r.proxy, "proxy", false, "Tinyproxy, from Debian, in place of a control plane")
 	flags.BoolVar(&r.nodes, "nodes", false, "what a real node runs, in place of a control plane")
 	flags.BoolVar(&r.kubeadm, "kubeadm", false, "kubeadm, from conda-forge, in place of a control plane")
 	flags.BoolVar(&r.talos, "talos", false, "the first process of a Talos node, in place of a control plane")
@@ -83,7 +84,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 	asked := 0
 	for _, one := range []bool{
 		r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.vendor != "", r.azurite,
-		r.talos, r.helm, r.linter, r.actionlint, r.command != "", r.pin, r.kubeadm,
+		r.talos, r.helm, r.linter, r.actionlint, r.command != "", r.pin, r.kubeadm, r.proxy,
 	} {
 		if one {
 			asked++
@@ -100,7 +101,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 // controlPlane tells whether nothing else was asked for.
 func (r request) controlPlane() bool {
 	return r.etcd == "" && r.command == "" && r.vendor == "" && !r.store && !r.azurite && !r.nodes && !r.talos &&
-		!r.helm && !r.linter && !r.actionlint && !r.wrapped && !r.pin && !r.kubeadm
+		!r.helm && !r.linter && !r.actionlint && !r.wrapped && !r.pin && !r.kubeadm && !r.proxy
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
@@ -121,6 +122,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	}
 	if asked.kubeadm {
 		return installKubeadm(ctx, root, stdout, stderr)
+	}
+	if asked.proxy {
+		return installProxy(ctx, root, stdout, stderr)
 	}
 	if asked.vendor != "" {
 		return installStore(ctx, root, asked.vendor, stdout, stderr)

@@ -46,6 +46,16 @@ func installStore(ctx context.Context, root, name string, stdout, stderr io.Writ
 	return err
 }
 
+// installProxy installs the HTTP proxy that tests put in front of an object store, and prints its folder.
+func installProxy(ctx context.Context, root string, stdout, stderr io.Writer) error {
+	dir := filepath.Join(root, "bin", "tinyproxy")
+	if err := fillOnce(ctx, dir, stderr, func(partial string) error { return unpackDebian(ctx, partial, "tinyproxy-bin") }); err != nil {
+		return fmt.Errorf("install Tinyproxy: %w", err)
+	}
+	_, err := fmt.Fprintln(stdout, filepath.Join(dir, "usr", "bin"))
+	return err
+}
+
 // unpackDebian unpacks packages into dir, with the dependencies that this machine lacks.
 // Installing them would need root, and would start their services.
 func unpackDebian(ctx context.Context, dir string, packages ...string) error {

@@ -28,7 +28,7 @@ data:
            lameduck 5s
         }
         ready
-        kubernetes cluster.local in-addr.arpa ip6.arpa {
+        kubernetes {{.Domain}} in-addr.arpa ip6.arpa {
            pods insecure
            fallthrough in-addr.arpa ip6.arpa
            ttl 30
@@ -40,7 +40,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: kube-dns, namespace: kube-system}
 spec:
-  clusterIP: {{.DNS}}
+  clusterIP: "{{.DNS}}"
   selector: {k8s-app: kube-dns}
   ports:
   - {name: dns, port: 53, protocol: UDP}

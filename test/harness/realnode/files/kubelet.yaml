@@ -9,8 +9,8 @@ authorization: {mode: Webhook}
 tlsCertFile: {{.Dir}}/kubelet.crt
 tlsPrivateKeyFile: {{.Dir}}/kubelet.key
 # This CoreDNS cannot forward. Resolvers go on to the server of a Network when CoreDNS fails for a name.
-clusterDNS: [{{.DNS}}{{with .PublicDNS}}, {{.}}{{end}}]
-clusterDomain: cluster.local
+clusterDNS: ["{{.DNS}}"{{with .PublicDNS}}, {{.}}{{end}}]
+clusterDomain: {{.Domain}}
 # Empty: nothing here leaves the machine.
 resolvConf: {{.Dir}}/resolv.conf
 # The disk and the memory are those of the whole machine, and no node's to tidy up.

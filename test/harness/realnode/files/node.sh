@@ -5,11 +5,11 @@ mount --make-rshared /
 mount -t proc proc /proc
 hostname {{.Name}}
 ip link set lo up
-ip addr add {{.Address}}/24 dev eth0
+{{template "routing.sh" .}}
+ip addr add {{.Address}}/{{.PrefixLength}} dev eth0
 ip link set eth0 up
 ip route add default via {{.Plane}}   # which has no way out
-echo 1 >/proc/sys/net/ipv4/ip_forward
-echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables 2>/dev/null || :
+echo 1 >/proc/sys/net/bridge/bridge-nf-call-ip{{if .IPv6}}6{{end}}tables 2>/dev/null || :
 
 # What these programs keep at fixed places is this node's own, and on its disk where it
 # outlives a power failure.

@@ -4,13 +4,13 @@ read -r _ || :   # until the power is on
 mount -t proc proc /proc
 ip link set lo up
 ip link add switch type bridge
-ip addr add {{.Plane}}/24 dev switch
+{{template "routing.sh" .}}
+ip addr add {{.Plane}}/{{.PrefixLength}} dev switch{{if .IPv6}} nodad{{end}}
 ip link set switch up
-echo 1 >/proc/sys/net/ipv4/ip_forward
 # A machine without power is silent: the switch does not say in its place that it is gone.
 nft -f - <<N
-table ip silence {
-  chain output { type filter hook output priority 0; icmp type destination-unreachable drop; }
+table ip{{if .IPv6}}6{{end}} silence {
+  chain output { type filter hook output priority 0; icmp{{if .IPv6}}v6{{end}} type destination-unreachable drop; }
 }
 N
 {{- if .Kubeadm}}
@@ -20,9 +20,9 @@ while :; do sleep 3600; done   # The control plane runs on the nodes.
 
 while :; do
   # etcd has the ports and the certificates that kubeadm gives it.
-  etcd --name={{.Name}} --data-dir=etcd --unsafe-no-fsync --initial-cluster={{.Name}}=https://{{.Plane}}:2380 \
-    --listen-peer-urls=https://{{.Plane}}:2380 --initial-advertise-peer-urls=https://{{.Plane}}:2380 \
-    --listen-client-urls=https://127.0.0.1:2379,https://{{.Plane}}:2379 --advertise-client-urls=https://{{.Plane}}:2379 \
+  etcd --name={{.Name}} --data-dir=etcd --unsafe-no-fsync --initial-cluster={{.Name}}=https://{{.PlaneHost}}:2380 \
+    --listen-peer-urls=https://{{.PlaneHost}}:2380 --initial-advertise-peer-urls=https://{{.PlaneHost}}:2380 \
+    --listen-client-urls=https://127.0.0.1:2379,https://{{.PlaneHost}}:2379 --advertise-client-urls=https://{{.PlaneHost}}:2379 \
     --listen-metrics-urls=http://127.0.0.1:2381 \
     --client-cert-auth --trusted-ca-file=pki/etcd/ca.crt --cert-file=pki/etcd/server.crt --key-file=pki/etcd/server.key \
     --peer-client-cert-auth --peer-trusted-ca-file=pki/etcd/ca.crt --peer-cert-file=pki/etcd/peer.crt \
@@ -35,7 +35,8 @@ while :; do
     --kubelet-preferred-address-types=InternalIP --enable-aggregator-routing \
     --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=accounts.crt \
     --service-account-signing-key-file=accounts.key --service-cluster-ip-range={{.Services}} \
-    --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction --allow-privileged >>kube-apiserver.log 2>&1 &
+    --authorization-mode=Node,RBAC --allow-privileged \
+    --enable-admission-plugins=NodeRestriction{{range .AdmissionPlugins}},{{.}}{{end}} >>kube-apiserver.log 2>&1 &
   until kubectl --kubeconfig=admin.kubeconfig get --raw /readyz >/dev/null 2>&1; do sleep 0.5; done
   kube-controller-manager --kubeconfig=admin.kubeconfig --root-ca-file=ca.crt --leader-elect=false \
     --service-account-private-key-file=accounts.key --use-service-account-credentials >>kube-controller-manager.log 2>&1 &
