@@ -78,6 +78,7 @@ packages:
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
   - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 9}}
+  - {path: test/suites/unfamiliar, default: long, alone: {TestUnfamiliarCluster: 7}}
 
   - {path: test/suites/admission, default: ci, quick: [TestScaleSubresource]}
 
