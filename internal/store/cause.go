@@ -13,6 +13,8 @@ const (
 	causeTimeout     = "the request timed out; check that the store is running and that no firewall or NetworkPolicy blocks the manager"
 	causeConnection  = "the connection was refused, or closed without a valid response; check that the store is running and that spec.objectStore.endpoint has the right scheme and port"
 	causeCertificate = "the store's TLS certificate is not trusted; check that it is valid for this host, and add its CA to the credentials Secret as " + KeyCA
+	causeProxy       = "the connection through the proxy failed; check the proxy's URL and password, and that the proxy allows " +
+		"and can reach spec.objectStore.endpoint"
 )
 
 // Cause returns the likely cause of a failed request to a bucket, with the remedy if one is known.
@@ -48,6 +50,8 @@ func networkCause(err error) string {
 	switch cause := dial.CauseOf(err); {
 	case cause.IsLocal():
 		return string(cause)
+	case errors.Is(err, errProxied):
+		return causeProxy
 	case cause == dial.FailedLookup:
 		return causeDNS
 	case cause == dial.Timeout, errors.Is(err, errSilent):

@@ -107,6 +107,30 @@ func TestWorkingRouteIsNotRefused(t *testing.T) {
 	}
 }
 
+func TestFailingProxyIsNamed(t *testing.T) {
+	for name, handler := range map[string]http.HandlerFunc{
+		"refuses the password":  func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusProxyAuthRequired) },
+		"closes the connection": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			proxy := httptest.NewServer(handler)
+			defer proxy.Close()
+			setProxyEnvironment(t, "")
+			t.Setenv("HTTPS_PROXY", "http://manager:hunter2@"+proxy.Listener.Addr().String())
+			endpoint := strings.Replace(proxy.URL, "http://127.0.0.1", "https://0.0.0.0", 1)
+			s, err := New(Options{Endpoint: endpoint, Bucket: "backups", AccessKeyID: "id", SecretAccessKey: "key", Attempts: 1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, err := range []error{s.Delete(t.Context(), "a"), s.(Checker).CheckLink(t.Context(), "a")} {
+				if !errors.Is(err, ErrUnreachable) || Cause(err) != causeProxy || strings.Contains(err.Error(), "hunter2") {
+					t.Errorf("got %v with the cause %q", err, Cause(err))
+				}
+			}
+		})
+	}
+}
+
 func TestCheckLinkProxy(t *testing.T) {
 	setProxyEnvironment(t, "manager:hunter2@proxy.example.com:3128")
 	for proxy, want := range map[string]string{

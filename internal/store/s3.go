@@ -192,7 +192,7 @@ func (o Options) clientThrough(through route) (*patient, error) {
 		}
 		return through(r.URL)
 	}
-	return &patient{timeout: o.Timeout, client: dial.NewHTTPClient(dial.HTTPOptions{
+	return &patient{route: through, timeout: o.Timeout, client: dial.NewHTTPClient(dial.HTTPOptions{
 		TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, Proxy: proxy, ConnectTimeout: min(dialTimeout, o.Timeout), IdleTimeout: idleTimeout,
 	})}, nil
 }

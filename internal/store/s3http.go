@@ -3,8 +3,10 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/dial"
@@ -12,6 +14,9 @@ import (
 
 // errSilent ends a request whose answer does not come, or does not go on.
 var errSilent = errors.New("timed out waiting for the store")
+
+// errProxied marks a failure for which the proxy may be to blame. For HTTPS, that includes a refused password.
+var errProxied = errors.New("through the proxy")
 
 // slowest is what either side is allowed to be as slow as, in bytes a second.
 const slowest = 64 << 10
@@ -23,6 +28,7 @@ const maxText = 1 << 20
 // of it. A time for the whole would cut a long download.
 type patient struct {
 	client  *http.Client
+	route   route
 	timeout time.Duration
 	// objects lets bodies be of any length, but for errors.
 	objects bool
@@ -35,6 +41,10 @@ func (p *patient) Do(r *http.Request) (*http.Response, error) {
 	answer, err := p.client.Do(r.WithContext(ctx))
 	timer.Stop()
 	if err != nil {
+		// A timeout stays unmarked, because url.Error would no longer recognize it.
+		if failed, ok := errors.AsType[*url.Error](err); ok && !failed.Timeout() && p.route.proxyFor(r.URL.String()) != "" {
+			failed.Err = fmt.Errorf("%w: %w", errProxied, failed.Err)
+		}
 		err = cause(ctx, err)
 		cancel(nil)
 		return nil, err
