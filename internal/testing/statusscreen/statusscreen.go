@@ -15,7 +15,7 @@ import (
 func Check(t testing.TB, output, beginning string, texts ...string) (command string) {
 	t.Helper()
 	lines := strings.Split(strings.TrimSuffix(output, "\n"), "\n")
-	t.Logf("quorate status has %d lines:\n%s", len(lines), output)
+	t.Logf("the status has %d lines:\n%s", len(lines), output)
 	if len(lines) > 30 || slices.ContainsFunc(lines, func(line string) bool { return utf8.RuneCountInString(line) > 100 }) {
 		t.Error("the status does not fit into 30 lines of 100 columns")
 	}
