@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -148,6 +149,8 @@ func (f *facts) gather(ctx context.Context, kube client.Reader, s preflight.Sour
 	}
 	if latest := f.Latest(); latest != nil {
 		f.revision = latest.Revision
+	} else if s.Hosting == gate.Elsewhere {
+		f.revision = 0 // The resource version was that of another cluster.
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
 const wholePlan = `Restore plan for etcd of cluster default/prod from backup nightly
@@ -136,5 +138,16 @@ func TestDeafServer(t *testing.T) {
 	p, err := Make(t.Context(), apiServer(t, pods, world()...), noAccess, Request{Namespace: "default"}, later)
 	if err != nil || !slices.Equal(p.Unknown, []string{"Could not determine where the controller runs: list the manager's pods: you may not list pods."}) {
 		t.Errorf("%v, %+v", err, p)
+	}
+}
+
+func TestResourceVersionOfAnotherClusterCountsNoRevisions(t *testing.T) {
+	for hosting, want := range map[gate.Hosting]int64{gate.Here: 1234, gate.Elsewhere: 0} {
+		kube, f := apiServer(t, nil, world()...), &facts{request: Request{Namespace: "default"}, revision: 5234}
+		must(t, f.readChoice(t.Context(), kube))
+		f.gather(t.Context(), kube, preflight.Sources{Hosting: hosting, StoreErr: errNoAccess, BundleErr: errNoAccess})
+		if got := f.lost().Revisions; got != want {
+			t.Errorf("with hosting %d: %d revisions are lost, want %d", hosting, got, want)
+		}
 	}
 }
