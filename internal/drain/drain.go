@@ -24,9 +24,7 @@ const (
 	// terminating before nobody waits for it: no kubelet will ever confirm its end.
 	// A deletionTimestamp has the pod's own grace in it.
 	deadPodGrace = time.Minute
-	// cordonGrace covers a scheduler that has not seen the cordon yet, and the skew between the control plane's clocks.
-	cordonGrace = time.Minute
-	pageSize    = 500
+	pageSize     = 500
 )
 
 // Drainer drains Nodes. Safe for many at once.
@@ -85,18 +83,11 @@ func (d *Drainer) cordon(ctx context.Context, name string) (*corev1.Node, error)
 	return node, nil
 }
 
-// target is what an eviction needs of a pod. Every namespace can make its pods large, so nothing else is kept.
-type target struct {
-	types.NamespacedName
-	uid                          types.UID
-	isTerminating, ignoresCordon bool
-}
-
 // pods returns the pods of the Node that have to be evicted.
-func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]target, error) {
+func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]corev1.Pod, error) {
 	ctx = dial.Together(ctx)
 	options := metav1.ListOptions{FieldSelector: "spec.nodeName=" + node.Name, Limit: pageSize}
-	var pods []target
+	var pods []corev1.Pod
 	for {
 		page, err := d.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
 		if err != nil {
@@ -107,11 +98,8 @@ func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]target, error)
 			if err != nil {
 				return nil, fmt.Errorf("get the DaemonSet of Pod %s/%s: %w", pod.Namespace, pod.Name, err)
 			}
-			if !stays {
-				pods = append(pods, target{
-					NamespacedName: types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}, uid: pod.UID,
-					isTerminating: !pod.DeletionTimestamp.IsZero(), ignoresCordon: ignoresCordon(node, &pod),
-				})
+			if !stays { // Every namespace can make its pods large, so only what an eviction needs is kept.
+				pods = append(pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID, DeletionTimestamp: pod.DeletionTimestamp}})
 			}
 		}
 		if options.Continue = page.Continue; options.Continue == "" {
@@ -144,14 +132,6 @@ func (d *Drainer) stays(ctx context.Context, node *corev1.Node, pod *corev1.Pod)
 		return true, nil
 	}
 	return err == nil, err
-}
-
-// ignoresCordon reports whether a controller has put a pod on a Node that was cordoned already. A cordon does not stop
-// a pod that tolerates its taint or names its Node, so each eviction could bring another such pod.
-func ignoresCordon(node *corev1.Node, pod *corev1.Pod) bool {
-	return metav1.GetControllerOf(pod) != nil && slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
-		return t.Key == corev1.TaintNodeUnschedulable && t.TimeAdded != nil && pod.CreationTimestamp.Sub(t.TimeAdded.Time) > cordonGrace
-	})
 }
 
 // NodeReady reports whether a Node has the condition Ready.

@@ -164,39 +164,3 @@ func TestPodsOfEveryPageAreEvicted(t *testing.T) {
 	w.step(t)
 	same(t, "evicted", w.asked(), "web/a", "web/b")
 }
-
-func TestPodThatIgnoresTheCordonIsNotEvictedForEver(t *testing.T) {
-	cordonedAt := metav1.NewTime(time.Now().Add(-time.Hour))
-	for name, c := range map[string]struct {
-		change           func(*corev1.Node, *corev1.Pod)
-		refusal          error
-		evicted, blocked int
-		done             bool
-	}{
-		"created long after the cordon": {done: true},
-		"protected by a PDB":            {refusal: budget("It has the last replica."), blocked: 1},
-		"terminating":                   {change: func(_ *corev1.Node, p *corev1.Pod) { terminating(time.Now())(p) }},
-		"without a controller":          {change: func(_ *corev1.Node, p *corev1.Pod) { unmanaged(p) }, evicted: 1},
-		"the taint has no time":         {change: func(n *corev1.Node, _ *corev1.Pod) { n.Spec.Taints[0].TimeAdded = nil }, evicted: 1},
-		"another taint":                 {change: func(n *corev1.Node, _ *corev1.Pod) { n.Spec.Taints[0].Key = "gpu" }, evicted: 1},
-		"created just after the cordon": {
-			change: func(_ *corev1.Node, p *corev1.Pod) { p.CreationTimestamp.Time = cordonedAt.Add(time.Second) }, evicted: 1,
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			cordoned, returned := node(corev1.ConditionTrue), pod("operator")
-			cordoned.Spec.Unschedulable = true
-			cordoned.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnschedulable, TimeAdded: &cordonedAt}}
-			returned.CreationTimestamp = metav1.Now()
-			if c.change != nil {
-				c.change(cordoned, returned)
-			}
-			w := newWorld(t, cordoned, returned)
-			w.refuse["web/operator"] = c.refusal
-			p := w.step(t)
-			if evicted := w.asked(); len(evicted) != c.evicted || len(p.Blocked) != c.blocked || p.Done() != c.done {
-				t.Errorf("evicted %v with progress %+v, want %d evicted, %d blocked and done=%t", evicted, p, c.evicted, c.blocked, c.done)
-			}
-		})
-	}
-}

@@ -26,7 +26,7 @@ const (
 )
 
 // evict asks for the eviction of the pods that are not terminating yet.
-func (d *Drainer) evict(ctx context.Context, pods []target) (Progress, error) {
+func (d *Drainer) evict(ctx context.Context, pods []corev1.Pod) (Progress, error) {
 	var (
 		mu   sync.Mutex
 		p    Progress
@@ -37,8 +37,8 @@ func (d *Drainer) evict(ctx context.Context, pods []target) (Progress, error) {
 	for _, pod := range pods {
 		all.Go(func() error {
 			a := answer{}
-			if !pod.isTerminating {
-				a = d.ask(ctx, pod)
+			if pod.DeletionTimestamp.IsZero() {
+				a = d.ask(ctx, &pod)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -55,29 +55,22 @@ func (d *Drainer) evict(ctx context.Context, pods []target) (Progress, error) {
 
 // ask evicts the very pod that was listed: a StatefulSet may have made the next one of
 // that name on another Node meanwhile.
-func (d *Drainer) ask(whole context.Context, pod target) answer {
+func (d *Drainer) ask(whole context.Context, pod *corev1.Pod) answer {
 	ctx, cancel := context.WithTimeout(whole, evictTimeout)
 	defer cancel()
-	options := metav1.NewPreconditionDeleteOptions(string(pod.uid))
-	if pod.ignoresCordon { // It may stay, but its PDB still holds up the drain: the pod may serve a volume's last replica.
-		options.DryRun = []string{metav1.DryRunAll}
-	}
 	err := d.Client.PolicyV1().Evictions(pod.Namespace).Evict(ctx, &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
-		DeleteOptions: options,
+		DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(pod.UID))},
 	})
 	if err != nil && whole.Err() != nil {
 		return answer{err: err}
-	}
-	if err == nil && pod.ignoresCordon {
-		return answer{done: true}
 	}
 	return judge(err)
 }
 
 // answer is what came of one eviction; the zero value is a pod on its way out.
 type answer struct {
-	done    bool   // the pod is gone, or may stay
+	gone    bool
 	blocked string // why the API server does not evict it now
 	err     error  // nothing is known
 }
@@ -88,7 +81,7 @@ func judge(err error) answer {
 	case err == nil:
 		return answer{}
 	case gone(err):
-		return answer{done: true}
+		return answer{gone: true}
 	case apierrors.IsConflict(err):
 		return answer{} // it changed, or is another one by now: the next look says
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
@@ -113,7 +106,7 @@ func text(err error, status metav1.Status) string {
 }
 
 func (p *Progress) add(pod string, a answer) {
-	if a.done {
+	if a.gone {
 		return
 	}
 	p.Left = append(p.Left, pod)

@@ -20,7 +20,7 @@ import (
 type world struct {
 	*fake.Clientset
 	mu      sync.Mutex
-	evicted []string         // namespace/name of each eviction that was asked for, without dry runs
+	evicted []string         // namespace/name of each eviction that was asked for
 	refuse  map[string]error // by namespace/name
 }
 
@@ -60,9 +60,7 @@ func (w *world) evict(t *testing.T, o runtime.Object) error {
 		return nil
 	}
 	pod := e.Namespace + "/" + e.Name
-	if len(e.DeleteOptions.DryRun) == 0 {
-		w.evicted = append(w.evicted, pod)
-	}
+	w.evicted = append(w.evicted, pod)
 	if uid := e.DeleteOptions.Preconditions.UID; uid == nil || *uid != types.UID("uid-of-"+e.Name) {
 		t.Errorf("eviction of %s is for UID %v, want that of the listed pod", pod, uid)
 	}
