@@ -74,7 +74,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(instance)).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(instance)).
 		Watches(&corev1.ServiceAccount{}, handler.EnqueueRequestsFromMapFunc(instance)).
-		Owns(&policyv1.PodDisruptionBudget{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		Owns(&policyv1.PodDisruptionBudget{}, builder.WithPredicates(cycle.Edited())).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(instance)).
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(instance))
 	b.Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.partners), builder.WithPredicates(predicate.Funcs{UpdateFunc: hasOtherMemberCount}))

@@ -49,6 +49,8 @@ func TestPatroniKeepsItsPrimary(t *testing.T) {
 	f.addUser()
 	if version.MustParseGeneric(release).LessThan(version.MajorMinor(3, 2)) {
 		f.wantDemotion(session, first.pod)
+	} else {
+		f.wantKept(session, first, cyclesBeyondTTL)
 	}
 
 	f.announce("restarting Patroni, as the warning says")
@@ -138,9 +140,12 @@ func (f *fixture) wantDemotion(session context.Context, pod string) {
 		f.t.Error("Patroni's log does not name the stale token")
 	}
 	for name := range replicaOf {
-		got, err := f.runSQL(f.bound(f.t.Context()), name, "SELECT pg_is_in_recovery()")
-		if err != nil || got != "t" {
-			f.t.Errorf("%s is not a read-only replica: pg_is_in_recovery() returned %q, %v", name, got, err)
-		}
+		f.await(f.t.Context(), name+" to be a read-only replica", func(ctx context.Context) error { // A demotion restarts PostgreSQL.
+			got, err := f.runSQL(ctx, name, "SELECT pg_is_in_recovery()")
+			if err == nil && got != "t" {
+				return fmt.Errorf("pg_is_in_recovery() returns %q", got)
+			}
+			return err
+		})
 	}
 }
