@@ -3,6 +3,7 @@
 package unfamiliar
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"path/filepath"
@@ -51,9 +52,12 @@ func (s *scenario) reconfigure(t *testing.T) {
 restorePods: {https_proxy: "http://pods:%s@%s"}
 podAnnotations: {example.com/rollout: second}
 `, podsPassword, s.store.Proxy))
-	if now := webhooks(); len(now) != 2 || slices.Contains(oldWebhooks, now[0]) || slices.Contains(oldWebhooks, now[1]) {
-		t.Errorf("the webhook's pods were %q and are %q, want two new ones", oldWebhooks, now)
-	}
+	eventually(t, "two new webhook pods", func(context.Context) error { // A finished rollout can still have a terminating pod.
+		if now := webhooks(); len(now) != 2 || slices.Contains(oldWebhooks, now[0]) || slices.Contains(oldWebhooks, now[1]) {
+			return fmt.Errorf("the pods were %q and are %q", oldWebhooks, now)
+		}
+		return nil
+	})
 	s.awaitBackupCondition(t, v1alpha1.ConditionRestoreReady, metav1.ConditionTrue, v1alpha1.ReasonStoreChecked)
 	s.checkMembersKept(t, members)
 }
