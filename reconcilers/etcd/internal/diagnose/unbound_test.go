@@ -50,3 +50,14 @@ func TestUnboundPVCsAreExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredPVCIsNotBlamedOnTheClass(t *testing.T) {
+	s := &state.Observed{Clock: clocktesting.NewFakeClock(time.Now())}
+	pvc := &corev1.PersistentVolumeClaim{
+		Spec:   corev1.PersistentVolumeClaimSpec{DataSource: &corev1.TypedLocalObjectReference{Kind: "VolumeSnapshot"}},
+		Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimPending},
+	}
+	if got := whyUnbound(s, pvc); got.Text != "its PVC is waiting for a restored volume" {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -59,6 +59,17 @@ func IsExpansionUnsupported(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "support resize")
 }
 
+// ExpansionFailure returns the condition with which the storage driver reports a failed expansion, or nil.
+func ExpansionFailure(pvc *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClaimCondition {
+	for _, c := range pvc.Status.Conditions {
+		isError := c.Type == corev1.PersistentVolumeClaimControllerResizeError || c.Type == corev1.PersistentVolumeClaimNodeResizeError
+		if isError && c.Status == corev1.ConditionTrue {
+			return &c
+		}
+	}
+	return nil
+}
+
 var errOnlyCopy = errors.New("the volumes cannot expand, and are not replaced while they have old data that may be the only copy")
 
 // CheckOldData fails if replacing all volumes would delete old data. Its safety snapshot, if it has one, may be gone.
@@ -109,6 +120,9 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 		return "Waiting, because " + conditions.Sentence(err)
 	case err != nil:
 		return "The API server rejected the expansion: " + conditions.Sentence(err)
+	}
+	if failure := ExpansionFailure(pvc); failure != nil {
+		return "The storage driver could not expand them: " + WithPeriod(failure.Message) + " If the size is too large, lower spec.storage.size."
 	}
 	for _, c := range pvc.Status.Conditions {
 		if c.Status == corev1.ConditionTrue && c.Message != "" {

@@ -91,6 +91,16 @@ func TestOnlyASeedPVCWithoutDataIsDeleted(t *testing.T) {
 	}
 }
 
+func TestSeedPVCThatAwaitsASnapshotIsKept(t *testing.T) {
+	j := newJob(1)
+	deleted, pvc := recordDeletions(j), j.State.PVC(0)
+	pvc.Status.Phase, pvc.Spec.VolumeName = corev1.ClaimPending, ""
+	j.Out.Status.ClusterID, pvc.Spec.DataSource = "c1", &corev1.TypedLocalObjectReference{Kind: "VolumeSnapshot"}
+	if err := (seeder{j}).deleteWrongSeedPVC(t.Context(), &corev1.Pod{}, 0); err != nil || len(*deleted) > 0 {
+		t.Errorf("deleted %v (%v)", *deleted, err)
+	}
+}
+
 func TestSeedIsOutdatedOnceMembersMayHaveRun(t *testing.T) {
 	for name, change := range map[string]func(*state.Observed){
 		"another operation":       func(s *state.Observed) { s.Etcd.Status.Recovery.Token = "other" },

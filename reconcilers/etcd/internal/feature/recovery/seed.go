@@ -130,10 +130,9 @@ func (r seeder) deleteWrongSeedPVC(ctx context.Context, pod *corev1.Pod, founder
 	if pvc == nil || !pvc.DeletionTimestamp.IsZero() || pod == nil || pod.Annotations[render.JobAnnotation] == seedToken(s) {
 		return nil
 	}
-	unbound := pvc.Status.Phase == corev1.ClaimPending && pvc.Spec.VolumeName == ""
 	differs := pvc.Spec.Resources.Requests.Storage().Cmp(*wanted.Resources.Requests.Storage()) < 0 ||
 		wanted.StorageClassName != nil && !ptr.Equal(wanted.StorageClassName, pvc.Spec.StorageClassName)
-	if !unbound && (s.HasFormed() || !differs) {
+	if !diagnose.IsBlankPVC(pvc) && (s.HasFormed() || !differs) {
 		return nil
 	}
 	action, err := r.Act.Begin(ctx)

@@ -38,7 +38,7 @@ type Reconciler struct {
 }
 
 // DeleteStaleUnboundPVCs deletes the unbound PVCs of an earlier StatefulSet, with their pods. They
-// hold nothing, and may ask for a StorageClass that does not exist.
+// hold nothing, and may ask for a StorageClass that does not exist. PVCs that a backup tool is restoring are kept.
 func (r *Reconciler) DeleteStaleUnboundPVCs(ctx context.Context) error {
 	return act.ForEach(ctx, r.Act, staleUnboundPVCs(r.State), func(action *act.Action, i int) error {
 		r.Out.AgainWithin(state.RequeueImmediate)
@@ -62,7 +62,7 @@ func staleUnboundPVCs(s *state.Observed) (ordinals []int) {
 	}
 	for i := range size {
 		pvc := s.PVC(i)
-		if pvc != nil && pvc.Status.Phase == corev1.ClaimPending && pvc.Spec.VolumeName == "" && pvc.DeletionTimestamp.IsZero() && !isFromTemplate(pvc, s.Set) {
+		if diagnose.IsBlankPVC(pvc) && pvc.DeletionTimestamp.IsZero() && !isFromTemplate(pvc, s.Set) {
 			ordinals = append(ordinals, i)
 		}
 	}
@@ -78,18 +78,18 @@ func isFromTemplate(pvc *corev1.PersistentVolumeClaim, set *appsv1.StatefulSet) 
 	return class == nil || pvc.Spec.StorageClassName == nil || *class == *pvc.Spec.StorageClassName
 }
 
-// ExpandPVCs raises the request of each PVC to spec.storage.size.
+// ExpandPVCs sets the request of each PVC that is too small to spec.storage.size.
 func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 	s, size := r.State, render.VolumeSize(r.State.Etcd)
 	r.Out.ExpansionErrors = map[string]error{}
 	for i := range s.Replicas() {
 		pvc, capacity := s.BoundPVC(i)
-		if pvc == nil || capacity.Cmp(size) >= 0 || pvc.Spec.Resources.Requests.Storage().Cmp(size) >= 0 {
+		if pvc == nil || capacity.Cmp(size) >= 0 || !needsNewRequest(pvc, size) {
 			continue
 		}
-		larger := pvc.DeepCopy()
-		larger.Spec.Resources.Requests[corev1.ResourceStorage] = size
-		switch err := r.Client.Patch(ctx, larger, cycle.Unchanged(pvc)); {
+		changed := pvc.DeepCopy()
+		changed.Spec.Resources.Requests[corev1.ResourceStorage] = size
+		switch err := r.Client.Patch(ctx, changed, cycle.Unchanged(pvc)); {
 		case err == nil:
 			r.Out.Inform(v1alpha1.EventVolumeGrows, fmt.Sprintf("Expanding PVC %s from %s to %s.", pvc.Name, capacity, &size))
 		case apierrors.IsConflict(err), apierrors.IsNotFound(err):
@@ -99,6 +99,13 @@ func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// needsNewRequest reports whether a PVC requests less than size, or more than its driver could provide. Such a
+// PVC would never grow, and Kubernetes accepts a lower request that still exceeds the capacity.
+func needsNewRequest(pvc *corev1.PersistentVolumeClaim, size resource.Quantity) bool {
+	order := pvc.Spec.Resources.Requests.Storage().Cmp(size)
+	return order < 0 || order > 0 && diagnose.ExpansionFailure(pvc) != nil
 }
 
 // ReplaceUnexpandable replaces one member whose volume cannot grow, if spec.storage.onResize is Replace.

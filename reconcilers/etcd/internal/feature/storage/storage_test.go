@@ -2,6 +2,7 @@ package storage
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -45,6 +47,10 @@ func TestStaleUnboundPVCs(t *testing.T) {
 		{"no StatefulSet", func(s *state.Observed) { s.Set = nil }, []int{1}},
 		{"bound", func(s *state.Observed) { s.PVCs[1].Status.Phase = corev1.ClaimBound }, nil},
 		{"about to be bound to a retained volume", func(s *state.Observed) { s.PVCs[1].Spec.VolumeName = "retained" }, nil},
+		{"restored from a volume snapshot", func(s *state.Observed) { s.PVCs[1].Spec.DataSource = &corev1.TypedLocalObjectReference{} }, nil},
+		{"filled by a volume populator", func(s *state.Observed) { s.PVCs[1].Spec.DataSourceRef = &corev1.TypedObjectReference{} }, nil},
+		{"waiting for a data mover's volume", func(s *state.Observed) { s.PVCs[1].Spec.Selector = &metav1.LabelSelector{} }, nil},
+		{"waiting for Velero's files", func(s *state.Observed) { s.PVCs[1].Labels["velero.io/restore-name"] = "nightly" }, nil},
 		{"created by this StatefulSet", func(s *state.Observed) { s.PVCs[1].CreationTimestamp = s.Now() }, nil},
 		{"the StatefulSet is being deleted", func(s *state.Observed) { s.Set.DeletionTimestamp = new(s.Now()) }, nil},
 	} {
@@ -54,6 +60,28 @@ func TestStaleUnboundPVCs(t *testing.T) {
 		got := staleUnboundPVCs(s)
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestFailedExpansionIsReportedAndCanBeLowered(t *testing.T) {
+	for condition, failed := range map[corev1.PersistentVolumeClaimConditionType]bool{
+		corev1.PersistentVolumeClaimResizing:              false,
+		corev1.PersistentVolumeClaimControllerResizeError: true,
+		corev1.PersistentVolumeClaimNodeResizeError:       true,
+	} {
+		s, requested := healthy(), resource.MustParse("64Gi")
+		pvc := s.PVC(0)
+		s.Etcd.Spec.Storage.Size, pvc.Spec.Resources.Requests[corev1.ResourceStorage] = &requested, requested
+		pvc.Status.Capacity = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("16Gi")}
+		pvc.Status.Conditions = []corev1.PersistentVolumeClaimCondition{{Type: condition, Status: corev1.ConditionTrue, Message: "too large"}}
+		if got := diagnose.MismatchedVolumes(s, nil); strings.Contains(got, "could not expand them: too large.") != failed {
+			t.Errorf("%s: the status says %q", condition, got)
+		}
+		for size, want := range map[string]bool{"20Gi": failed, "64Gi": false, "80Gi": true} {
+			if got := needsNewRequest(pvc, resource.MustParse(size)); got != want {
+				t.Errorf("%s: a new request for %s: got %t, want %t", condition, size, got, want)
+			}
 		}
 	}
 }
