@@ -11,7 +11,7 @@ metadata:
 spec:
   replicas: 3
   storage:
-    size: 8Gi
+    size: 16Gi
   etcd:
     version: 3.6.16
     # etcd rejects writes at this database size. Keep it well below the volume size.
@@ -94,7 +94,9 @@ spec:
   commonName: orders-etcd
   isCA: true
   duration: 87600h # ten years
-  privateKey: {algorithm: ECDSA, size: 256}
+  # By default, cert-manager renews a CA with a new key, and certificates from before and after
+  # that renewal would reject each other.
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Never}
   issuerRef: {name: orders-etcd-self-signed}
 ---
 apiVersion: cert-manager.io/v1

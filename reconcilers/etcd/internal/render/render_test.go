@@ -125,12 +125,17 @@ func TestSampleCertificatesNameTheMembers(t *testing.T) {
 	for _, document := range documents[1:] {
 		var certificate struct {
 			Spec struct {
-				SecretName string   `json:"secretName"`
-				DNSNames   []string `json:"dnsNames"`
+				SecretName string         `json:"secretName"`
+				DNSNames   []string       `json:"dnsNames"`
+				IsCA       bool           `json:"isCA"`
+				PrivateKey map[string]any `json:"privateKey"`
 			} `json:"spec"`
 		}
 		if err := yaml.Unmarshal(document, &certificate); err != nil {
 			t.Fatal(err)
+		}
+		if certificate.Spec.IsCA && certificate.Spec.PrivateKey["rotationPolicy"] != "Never" {
+			t.Error("cert-manager would renew the CA with a new key, which the earlier certificates do not trust")
 		}
 		secrets[certificate.Spec.SecretName] = certificate.Spec.DNSNames
 	}
