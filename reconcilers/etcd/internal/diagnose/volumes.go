@@ -125,6 +125,11 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 		return "The storage driver could not expand them: " + WithPeriod(failure.Message) + " If the size is too large, lower spec.storage.size."
 	}
 	for _, c := range pvc.Status.Conditions {
+		// This condition's own message asks for a restart, even if the driver expands mounted volumes.
+		if c.Status == corev1.ConditionTrue && c.Type == corev1.PersistentVolumeClaimFileSystemResizePending {
+			return "Expansion is in progress: waiting for the kubelet to expand the file system. " +
+				"If this takes more than a few minutes, restart the pods one at a time."
+		}
 		if c.Status == corev1.ConditionTrue && c.Message != "" {
 			return "Expansion is in progress: " + WithPeriod(c.Message)
 		}

@@ -106,7 +106,7 @@ func (r *Reconciler) whyUnverified(ctx context.Context, id rejoin.ID) string {
 		return fmt.Sprintf("ConfigMap %s has cluster %s, but PVC %s has data of cluster %s", s.Names.ConfigMap(), id, s.Names.PVC(i), found[i])
 	}
 	if !slices.Contains(found, id) && (len(s.Pods) > 0 || s.SetReplicas() > 0) {
-		return fmt.Sprintf("no pod has reported data of cluster %s yet", id)
+		return fmt.Sprintf("no pod has reported data of cluster %s yet. If the volumes are still being restored, wait", id)
 	}
 	return ""
 }

@@ -40,7 +40,7 @@ func TestWhyUnverified(t *testing.T) {
 		{"one volume has the cluster", 2, disks{0, own}, ""},
 		{"hibernated", 2, nil, ""},
 		{"no volume", 0, nil, "no PVC exists"},
-		{"empty volumes", 2, disks{0, 0}, fmt.Sprintf("no pod has reported data of cluster %s yet", own)},
+		{"empty volumes", 2, disks{0, 0}, fmt.Sprintf("no pod has reported data of cluster %s yet. If the volumes are still being restored, wait", own)},
 		{"another cluster", 2, disks{own, other}, fmt.Sprintf("ConfigMap main-guard has cluster %s, but PVC data-main-1 has data of cluster %s", own, other)},
 	} {
 		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "main"}}

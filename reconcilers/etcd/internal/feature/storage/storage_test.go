@@ -86,6 +86,17 @@ func TestFailedExpansionIsReportedAndCanBeLowered(t *testing.T) {
 	}
 }
 
+func TestPendingFileSystemResizeIsExplained(t *testing.T) {
+	s := healthy()
+	s.Etcd.Spec.Storage.Size = new(resource.MustParse("16Gi"))
+	s.PVC(0).Status.Conditions = []corev1.PersistentVolumeClaimCondition{
+		{Type: corev1.PersistentVolumeClaimFileSystemResizePending, Status: corev1.ConditionTrue, Message: "Restart the pod."},
+	}
+	if got := diagnose.MismatchedVolumes(s, nil); !strings.Contains(got, "waiting for the kubelet") {
+		t.Errorf("the status says %q", got)
+	}
+}
+
 func TestCanReplaceMember(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
