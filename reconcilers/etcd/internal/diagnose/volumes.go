@@ -60,6 +60,17 @@ func IsExpansionUnsupported(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "support resize")
 }
 
+// ExpansionFailure returns the condition with which the storage driver reports a failed expansion, or nil.
+func ExpansionFailure(pvc *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClaimCondition {
+	for _, c := range pvc.Status.Conditions {
+		isError := c.Type == corev1.PersistentVolumeClaimControllerResizeError || c.Type == corev1.PersistentVolumeClaimNodeResizeError
+		if isError && c.Status == corev1.ConditionTrue {
+			return &c
+		}
+	}
+	return nil
+}
+
 var errOnlyCopy = errors.New("the volumes cannot expand, and are not replaced while they have old data that may be the only copy")
 
 // CheckOldData fails if replacing all volumes would delete old data. Its safety snapshot, if it has one, may be gone.
@@ -111,7 +122,15 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 	case err != nil:
 		return "The API server rejected the expansion: " + conditions.Sentence(err)
 	}
+	if failure := ExpansionFailure(pvc); failure != nil {
+		return "The storage driver could not expand them: " + WithPeriod(failure.Message) + " If the size is too large, lower spec.storage.size."
+	}
 	for _, c := range pvc.Status.Conditions {
+		// This condition's own message asks for a restart, even if the driver expands mounted volumes.
+		if c.Status == corev1.ConditionTrue && c.Type == corev1.PersistentVolumeClaimFileSystemResizePending {
+			return "Expansion is in progress: waiting for the kubelet to expand the file system. " +
+				"If this takes more than a few minutes, restart the pods one at a time."
+		}
 		if c.Status == corev1.ConditionTrue && c.Message != "" {
 			return "Expansion is in progress: " + WithPeriod(c.Message)
 		}
