@@ -213,7 +213,7 @@ packages:
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
   - {path: test/suites/etcdclient, default: long, ci: [TestConnectionMistakesOfTheCommand, TestConnectionMistakesInAStatus], minutes: 1}
-  - {path: test/suites/released, default: ci, long: [TestReleasedManagerRefusesATarget], minutes: 3}
+  - {path: test/suites/released, default: ci, long: [TestReleaseDoesNoHarmInAMixedPrefix, TestReleasedManagerRefusesATarget], minutes: 6}
   - {path: test/suites/gitops, default: ci}
   - {path: test/cmd/up, default: ci}
 

@@ -121,7 +121,11 @@ func leasesIn(t *testing.T, path string) map[int64]int64 {
 	defer func() { noError(t, db.Close()) }()
 	leases := map[int64]int64{}
 	noError(t, db.View(func(tx *bolt.Tx) error {
-		return tx.Bucket([]byte("lease")).ForEach(func(_, value []byte) error {
+		bucket := tx.Bucket([]byte("lease"))
+		if bucket == nil { // A generated database has none.
+			return nil
+		}
+		return bucket.ForEach(func(_, value []byte) error {
 			var lease leasepb.Lease
 			err := proto.Unmarshal(value, &lease)
 			leases[lease.GetID()] = lease.GetTTL()

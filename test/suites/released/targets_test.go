@@ -33,6 +33,16 @@ func skipWithout(t *testing.T, commit string) {
 	}
 }
 
+// unpack returns a directory with the sources of a commit.
+func unpack(t *testing.T, commit string) string {
+	t.Helper()
+	skipWithout(t, commit)
+	dir := t.TempDir()
+	run(t, root, "git", "archive", "--output", filepath.Join(dir, "released.tar"), commit)
+	run(t, dir, "tar", "-xf", "released.tar")
+	return dir
+}
+
 // An API server drops a field that its CRD lacks. A target is therefore safe only where the snapshot is required.
 func TestReleasedCRDsRefuseATarget(t *testing.T) {
 	all := []string{"talosoperations.spec.etcdRestore", "etcdoperations.spec.restore", "etcds.spec.etcd.restoreFrom"}
@@ -58,11 +68,7 @@ func TestReleasedCRDsRefuseATarget(t *testing.T) {
 // Under today's CRDs, a released manager decodes a restore to a target as one with an empty snapshot name.
 // The tests in testdata/targets give it that, in the simulated worlds of its own sources.
 func TestReleasedManagerRefusesATarget(t *testing.T) {
-	const commit = "f10d3147"
-	skipWithout(t, commit)
-	dir := t.TempDir()
-	run(t, root, "git", "archive", "--output", filepath.Join(dir, "released.tar"), commit)
-	run(t, dir, "tar", "-xf", "released.tar")
+	dir := unpack(t, "f10d3147")
 	for _, name := range []string{"etcd", "restore"} {
 		test := must(os.ReadFile(filepath.Join("testdata", "targets", name+"_test.go")))
 		if err := os.WriteFile(filepath.Join(dir, "reconcilers", name, "target_test.go"), test, 0o600); err != nil {
