@@ -145,6 +145,7 @@ func (f *facts) gather(ctx context.Context, kube client.Reader, s preflight.Sour
 	if f.Meta.Name != "" {
 		f.snapshot.Name = f.Snapshot
 		f.snapshot.Time.Time, f.snapshot.Revision = f.Meta.Time, cmp.Or(f.Meta.Revision, f.snapshot.Revision)
+		f.snapshot.Size = max(f.snapshot.Size, f.Size()) // The status has no size for a target, or for a snapshot that it does not list.
 	}
 	if latest := f.Latest(); latest != nil {
 		f.revision = latest.Revision

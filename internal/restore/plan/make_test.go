@@ -138,3 +138,20 @@ func TestDeafServer(t *testing.T) {
 		t.Errorf("%v, %+v", err, p)
 	}
 }
+
+func TestEstimatesUseTheUncompressedSize(t *testing.T) {
+	const unlisted = "etcd-20300102T160000Z.snapshot.age"
+	withStore := known()
+	withStore.meta.Compressed, withStore.meta.PlainSize = true, 8<<30
+	// Without access to the store, only the status has the size.
+	for name, b := range map[string]*beyond{newest: nil, unlisted: withStore} {
+		objects := world()
+		objects[1].(*v1alpha1.TalosEtcdBackup).Status.Snapshots[0].UncompressedSize = withStore.meta.PlainSize
+		p, err := planned(t, b, Request{Snapshot: name}, objects...)
+		must(t, err)
+		steps := strings.Join(p.Steps, "\n")
+		if p.WriteStopSeconds != 165 || !strings.Contains(steps, "within 21m0s") || !strings.Contains(steps, "about 3 minutes") {
+			t.Errorf("%s: got %d seconds and these steps, want those for 8 GiB:\n%s", name, p.WriteStopSeconds, steps)
+		}
+	}
+}
