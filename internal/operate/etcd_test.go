@@ -60,9 +60,14 @@ func TestPlanIgnoresAnOperationThatHasEnded(t *testing.T) {
 }
 
 func TestPlanSaysHowLongWritesStop(t *testing.T) {
+	t.Run("uncompressed", func(t *testing.T) { testWriteStop(t, 8<<30, 0) })
+	t.Run("compressed", func(t *testing.T) { testWriteStop(t, 1<<20, 8<<30) })
+}
+
+func testWriteStop(t *testing.T, size, uncompressedSize int64) {
 	backup := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
 	backup.Spec.EtcdRef.Name = "main"
-	backup.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20300102T150405Z.snapshot.age", Size: 8 << 30}}
+	backup.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20300102T150405Z.snapshot.age", Size: size, UncompressedSize: uncompressedSize}}
 	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(backup).Build()
 	for name, c := range map[string]struct {
 		free    string

@@ -47,7 +47,7 @@ func (s externalShelf) keepOf(history string, age time.Duration, keys int64) str
 	at := start.Add(-age)
 	m := snapshot.Meta{
 		Name: snapshot.SnapshotName(at), Time: at, Namespace: "default", Cluster: "external:nightly", Keys: keys,
-		EtcdUID: history, EtcdClusterID: "1", External: &snapshot.External{Since: at},
+		EtcdUID: history, EtcdClusterID: "1", External: &snapshot.External{Since: at}, Compressed: true,
 	}
 	sample.Put(s.t, s.disk, s.key, m)
 	return m.Name

@@ -79,7 +79,8 @@ func (b *bench) pinnedIs(m *restore.Marker, database string) {
 	if bytes.Contains(raw, []byte("long ago")) {
 		b.t.Error("the copy in the store is in clear")
 	}
-	plain, err := snapshot.Open(bytes.NewReader(raw), b.key)
+	// An older version may have to finish the restore, and would not decompress the copy.
+	plain, err := snapshot.Keyring{Key: b.key}.Decrypt(bytes.NewReader(raw))
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -133,8 +134,9 @@ func TestRefused(t *testing.T) {
 		}, "The object store of backup nightly appears to run in this cluster (Service storage/objects) and would be unavailable during the restore. Copy the snapshots to a store outside the cluster and restore from there: " + recoverLine},
 		{"store ignores conditions", func(b *bench) { b.order.Store = unconditional{b.at} },
 			"The object store of backup nightly ignores conditional writes (as Google Cloud Storage does), so it cannot prevent concurrent restores. Use a store that supports conditional writes, or set allowUnconditionalStore (--allow-unconditional-store) and make sure that no other restore is running."},
-		{"cut", func(b *bench) { b.store(shot, b.sealed([]byte("a database"))[:200]) }, "The snapshot cannot be restored: read and verify " + shot + ": decrypt the snapshot: the snapshot is damaged"},
-		{"empty", func(b *bench) { b.store(shot, nil) }, "The snapshot cannot be restored: decrypt " + shot + ": "},
+		{"cut", func(b *bench) { b.store(shot, b.sealed([]byte("a database"))[:200]) },
+			"The snapshot cannot be restored: read and verify " + shot + ": read the snapshot: decrypt the snapshot: the snapshot is damaged"},
+		{"empty", func(b *bench) { b.store(shot, nil) }, "The snapshot cannot be restored: read and verify " + shot + ": "},
 		{"damaged inside", func(b *bench) { b.worker.err = fmt.Errorf("%w: the child died", snapshot.ErrDamaged) }, "The snapshot cannot be restored: the snapshot is damaged: the child died"},
 		{"without a definition", func(b *bench) { b.worker.inspection.CRDs = b.worker.inspection.CRDs[1:] },
 			"The snapshot lacks CRDs that this version of Quorate requires: etcds.quorate.dev. The controller would not start after the restore. Choose a later snapshot, or first install the Quorate version that took this snapshot."},

@@ -39,6 +39,8 @@ func TestRunRefuses(t *testing.T) {
 		"--interval=0 --window=1h":       "--window cannot be combined with --interval 0",
 		"--once --interval=5s":           "--interval cannot be combined with --once",
 		"--lifecycle-expiration-days=30": "needs a bucket",
+		"--compression=gzip":             "--compression must be zstd or none",
+		"--compression=":                 "--compression must be zstd or none",
 		"--user=root":                    "--user needs a password",
 	} {
 		cmd := NewRunCommand("test")
@@ -70,6 +72,21 @@ func TestRunReadsEtcdctlVariables(t *testing.T) {
 		check(t, err)
 		if strings.Join(config.Endpoints, " ") != want || o.etcd.User != "backup" || o.etcd.Password != "pass:word" {
 			t.Errorf("%s: got %q and %+v, want %s", passed, config.Endpoints, o.etcd, want)
+		}
+	}
+}
+
+func TestRunCompressesByDefault(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeIdentity(t, "identity")
+	for passed, want := range map[string]bool{"": true, "--once": true, "--compression=none": false} {
+		o, flags := &runOptions{}, pflag.NewFlagSet("run", pflag.ContinueOnError)
+		o.addFlags(flags)
+		check(t, flags.Parse(strings.Fields("--name=a --store=. --identity=identity "+passed)))
+		config, err := o.config(flags)
+		check(t, err)
+		if got := config.Policy.Compresses(); got != want {
+			t.Errorf("%q: compresses is %t, want %t", passed, got, want)
 		}
 	}
 }

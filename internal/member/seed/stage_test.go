@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/staged"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -114,6 +115,31 @@ func TestStagingFailures(t *testing.T) {
 				t.Error("the job must delete its own data, and nothing else")
 			}
 		})
+	}
+}
+
+func TestCompressedSnapshotIsSeededAndStaged(t *testing.T) {
+	plain := sample.Plain(t)
+	s := newStaging(t, plain)
+	identity, err := os.ReadFile(s.identity)
+	must(t, err)
+	key, err := snapshot.ParseKey(identity)
+	must(t, err)
+	object, _ := sample.Seal(t, plain, key, true)
+	s.serve = func(w http.ResponseWriter, _ *http.Request, _ []byte) { _, _ = w.Write(object) }
+	const want = sample.Revision + snapshot.RevisionBump
+
+	s.build(t.Context(), s.identity, discard)
+	if report := s.Report(); report.State != staged.Complete || report.Revision != want {
+		t.Errorf("the staging gives %+v, want revision %d", report, want)
+	}
+	s.job.Stage = nil
+	if result, err := s.job.Run(t.Context(), s.dataDir, s.identity, discard); err != nil || result.Revision != want {
+		t.Errorf("the seed gives %+v, %v; want revision %d", result, err, want)
+	}
+	s.job.Snapshot.Size /= 2
+	if _, err := s.job.Run(t.Context(), s.dataDir, s.identity, discard); !errors.Is(err, snapshot.ErrDamaged) {
+		t.Errorf("more than the signed size gives %v, want %v", err, snapshot.ErrDamaged)
 	}
 }
 

@@ -213,3 +213,21 @@ func TestStoreWithoutConditions(t *testing.T) {
 	}
 	must(t, r.begin(t.Context(), plan, "me"))
 }
+
+func TestEstimatesUseTheUncompressedSize(t *testing.T) {
+	r, _ := world(t)
+	data, _, err := store.ReadSmall(t.Context(), r.Store, snapshot.MetaName(taken))
+	must(t, err)
+	meta, err := snapshot.DecodeMeta(data)
+	must(t, err)
+	meta.Compressed, meta.PlainSize = true, 8<<30
+	data, err = meta.Sign(r.Key)
+	must(t, err)
+	_, err = r.Store.Put(t.Context(), snapshot.MetaName(taken), bytes.NewReader(data))
+	must(t, err)
+	plan, err := r.Prepare(t.Context())
+	must(t, err)
+	if plan.WriteStopSeconds != 165 || plan.deadline != 21*time.Minute {
+		t.Errorf("got %d seconds and the deadline %s, want 165 and 21m", plan.WriteStopSeconds, plan.deadline)
+	}
+}

@@ -18,7 +18,7 @@ func TestRecordedChanges(t *testing.T) {
 		r, _ := world(t)
 		base := snapshot.Meta{
 			Name: taken, Cluster: "prod", Namespace: "default", TalosClusterID: "prod", EtcdClusterID: "9", Time: time.Date(2030, 1, 2, 15, 4, 5, 0, time.UTC),
-			Revision: sample.Revision, Authorities: r.Authorities,
+			Revision: sample.Revision, Authorities: r.Authorities, Compressed: true,
 		}
 		sample.Put(t, r.Store, r.Key, base)
 		recorded.After(t, r.Store, r.Key, base, "a", "b", "c")

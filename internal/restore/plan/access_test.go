@@ -44,12 +44,13 @@ func must(t *testing.T, err error) {
 func TestAccessToTheSnapshot(t *testing.T) {
 	at, err := store.NewFolder(t.TempDir())
 	must(t, err)
-	var sealed bytes.Buffer
-	_, err = snapshot.Seal(&sealed, bytes.NewReader(sample.Of(t, "/registry/pods/shop/b", "/registry/pods/shop/a", "/other")), key)
-	must(t, err)
-	_, err = at.Put(t.Context(), newest, &sealed)
+	object, sealed := sample.Seal(t, sample.Of(t, "/registry/pods/shop/b", "/registry/pods/shop/a", "/other"), key, true)
+	_, err = at.Put(t.Context(), newest, bytes.NewReader(object))
 	must(t, err)
 	a := &secretAccess{sources: preflight.Sources{Store: at, Key: key}}
+	if _, err := a.Inspect(t.Context(), newest, sealed.PlainSize-1); !errors.Is(err, snapshot.ErrDamaged) {
+		t.Errorf("more than the signed size gives %v, want %v", err, snapshot.ErrDamaged)
+	}
 	if found, err := a.Inspect(t.Context(), newest, 0); err != nil || found.Keys != 3 || found.Revision != 4 {
 		t.Fatalf("%v, %+v", err, found)
 	}

@@ -68,21 +68,33 @@ func After(t testing.TB, write func(kv mvcc.KV)) []byte {
 	return append(data, sum[:]...)
 }
 
+// Seal returns the object that a backup stores for a snapshot, with its sizes and sums.
+func Seal(t testing.TB, plain []byte, key *snapshot.Key, compress bool) ([]byte, snapshot.Sealed) {
+	t.Helper()
+	var sizeToCompress int64
+	if compress {
+		sizeToCompress = int64(len(plain))
+	}
+	var object bytes.Buffer
+	sealed, err := snapshot.Pack(&object, bytes.NewReader(plain), key, sizeToCompress)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sealed.PlainSize, sealed.PlainSum = int64(len(plain)), snapshot.SumOf(plain)
+	return object.Bytes(), sealed
+}
+
 // Put stores Plain, encrypted to a key, with what is described beside it: the description
 // that is given, with the sums and the sizes.
 func Put(t testing.TB, at store.Store, key *snapshot.Key, meta snapshot.Meta) {
 	t.Helper()
-	var sealed bytes.Buffer
-	is, err := snapshot.Seal(&sealed, bytes.NewReader(Plain(t)), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	object, is := Seal(t, Plain(t), key, meta.Compressed)
 	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum, meta.Revision, meta.KeyFingerprint = is.Size, is.PlainSize, is.Sum, is.PlainSum, Revision, key.Fingerprint()
 	text, err := meta.Sign(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, data := range map[string]io.Reader{meta.Name: &sealed, snapshot.MetaName(meta.Name): bytes.NewReader(text)} {
+	for name, data := range map[string]io.Reader{meta.Name: bytes.NewReader(object), snapshot.MetaName(meta.Name): bytes.NewReader(text)} {
 		if _, err := at.Put(t.Context(), name, data); err != nil {
 			t.Fatal(err)
 		}

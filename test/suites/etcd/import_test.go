@@ -37,11 +37,14 @@ func TestImportIsRestoredByName(t *testing.T) {
 	p.quorate("backup import yearly --member-database "+database, 0, "may lack the cluster's last writes", "verified 50 keys")
 	p.quorate("restore etcd main --override", 1, "lists a snapshot that was taken")
 	taken := v.take()
-	v.patch(`{"retention":1}`)
+	v.patch(`{"retention":1,"compression":"zstd"}`)
 	p.quorate("backup import yearly --member-database "+packed, 0, "verified 50 keys")
 	listed := v.get().Status.AllSnapshots()
 	if len(listed) != 3 || listed[0].Name != taken || slices.ContainsFunc(listed[1:], v1alpha1.Snapshot.IsTaken) {
 		t.Fatalf("want %s and then two imports: %+v", taken, listed)
+	}
+	if listed[1].Size >= listed[1].UncompressedSize || listed[2].UncompressedSize != 0 {
+		t.Errorf("want only the later import to be compressed: %+v", listed)
 	}
 	name := listed[1].Name
 	p.quorate("backup list yearly", 0, name, "(imported)")

@@ -86,7 +86,12 @@ func TestStagedRestore(t *testing.T) {
 	t.Parallel()
 	p := newPlant(t, 3)
 	p.put("before")
-	name, check := p.backUp().take(), p.watchUndisturbed()
+	v := p.backUp()
+	v.patch(`{"compression":"zstd"}`)
+	name, check := v.take(), p.watchUndisturbed()
+	if s := v.get().Status.Snapshots[0]; s.Size >= s.UncompressedSize {
+		t.Errorf("the snapshot is not compressed: %+v", s)
+	}
 	op, release := p.stageAllButOne(3, choiceOf(name))
 	check()
 	pod, w := &corev1.Pod{}, p.write()

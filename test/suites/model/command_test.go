@@ -114,6 +114,7 @@ func (h *history) startCommand() {
 	c, s := h.command, h.settings
 	// The ledger expects edited flags to apply at once, as an edited spec does.
 	flags := []string{"--schedule", s.schedule, "--metrics-address", c.metrics, "--interval=0", "--override-retention"}
+	flags = append(flags, "--compression", h.switchCompression())
 	if s.window > 0 {
 		flags = append(flags, "--interval", s.interval.String(), "--window", s.window.String())
 	}

@@ -163,6 +163,7 @@ type history struct {
 	// declaredVersion is part of the root password, and of the declared user's prefix.
 	declaredVersion int
 	settings        settings
+	compresses      bool
 	store           *s3.Server
 	proxy           *s3.Proxy
 	client          *clientv3.Client

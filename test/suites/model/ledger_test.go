@@ -46,6 +46,8 @@ type snapshot struct {
 	Concurrent    bool
 	KeptUntil     time.Time
 
+	Size, UncompressedSize int64
+
 	epoch *epoch
 	// displaced is set once the retention no longer keeps the snapshot.
 	displaced bool

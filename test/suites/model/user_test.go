@@ -138,12 +138,21 @@ func (h *history) clusterFields() string {
 	return fields
 }
 
+// switchCompression returns the next setting, so that a prefix mixes both forms. It takes no draw, and no promise depends on it.
+func (h *history) switchCompression() string {
+	h.compresses = !h.compresses
+	if h.compresses {
+		return "zstd"
+	}
+	return "none"
+}
+
 func (h *history) applyBackup() {
 	if h.command != nil {
 		h.restartCommand()
 		return
 	}
-	fields := fmt.Sprintf("schedule: %q, retention: %d", h.settings.schedule, h.settings.retention)
+	fields := fmt.Sprintf("schedule: %q, retention: %d, compression: %s", h.settings.schedule, h.settings.retention, h.switchCompression())
 	if h.settings.window > 0 {
 		fields += fmt.Sprintf(", continuous: {interval: %s, window: %s}", h.settings.interval, h.settings.window)
 	}
@@ -220,6 +229,9 @@ func (h *history) takeSnapshot() bool {
 	h.note("take snapshot %s", taken.Name)
 	if taken.epoch != e || taken.Revision != e.revision() {
 		h.fail(exactKeys, "the new snapshot has revision %d, want %d", taken.Revision, e.revision())
+	}
+	if isCompressed := taken.Size < taken.UncompressedSize; isCompressed != h.compresses {
+		h.t.Errorf("snapshot %s: compressed is %t, want %t", taken.Name, isCompressed, h.compresses)
 	}
 	h.archiveSnapshot(taken.Name)
 	h.checkPruned(began)

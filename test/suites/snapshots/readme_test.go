@@ -26,4 +26,8 @@ func TestFirstStepOfTheREADME(t *testing.T) {
 	if len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "hello" || got.Kvs[0].CreateRevision != 4 {
 		t.Errorf("the key was not deleted and put back: %v", got.Kvs)
 	}
+	// Only the name of a compressed segment has a field that begins with z.
+	if !strings.Contains(r.run("ls quorate-demo/backups"), "-z") {
+		t.Error("the command has stored no compressed segment")
+	}
 }

@@ -31,6 +31,8 @@ func TestLiveRestore(t *testing.T) {
 	var marker []byte
 	var stopWriting func() writes
 	var acknowledged int64
+	must(t, shared.Ready(within(t)))
+	setInBackup(t, "compression", `"zstd"`)
 	done := restoreLive(t, "on-a-worker", play{
 		before: func() {
 			wantStoreChecked(t)
@@ -40,6 +42,11 @@ func TestLiveRestore(t *testing.T) {
 	})
 	if saved := safetySnapshotOf(t, done).Revision; acknowledged == 0 || saved < acknowledged {
 		t.Errorf("the safety snapshot ends at revision %d, and etcd acknowledged revision %d", saved, acknowledged)
+	}
+	restored, err := archive(t).Named(within(t), done.Spec.EtcdRestore.Snapshot)
+	must(t, err)
+	if safety := safetySnapshotOf(t, done); !restored.Base.Compressed || safety.Base.Compressed {
+		t.Errorf("want a compressed snapshot and an uncompressed safety snapshot, got %+v and %+v", restored.Base, safety.Base)
 	}
 	t.Logf("%s", done.Status.EtcdRestore.Message)
 	must(t, cluster.Until(within(t), "the informer on worker-1 to see the rewound world", func(context.Context) error {

@@ -19,19 +19,23 @@ import (
 	"github.com/quorate/quorate/test/harness/restoreworld"
 )
 
+// setInBackup sets a field of the shared backup's spec to a value in JSON, until the test ends.
+func setInBackup(t *testing.T, field, value string) {
+	set := func(value string) {
+		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+		defer cancel()
+		patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"`+field+`":`+value+`}}`))
+		must(t, shared.Client.Patch(ctx, &v1alpha1.TalosEtcdBackup{ObjectMeta: restoreworld.Named(restoreworld.Backup)}, patch))
+	}
+	set(value)
+	t.Cleanup(func() { set("null") })
+}
+
 // Neither the time nor the latest state is in a snapshot. The latest state may contain its own operation.
 func TestRestoreToATarget(t *testing.T) {
 	must(t, shared.Ready(within(t)))
 	backup := &v1alpha1.TalosEtcdBackup{ObjectMeta: restoreworld.Named(restoreworld.Backup)}
-	record := func(ctx context.Context, settings string) error {
-		return shared.Client.Patch(ctx, backup.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"continuous":`+settings+`}}`)))
-	}
-	must(t, record(within(t), `{"interval":"5s"}`))
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-		defer cancel()
-		must(t, record(ctx, "null"))
-	})
+	setInBackup(t, "continuous", `{"interval":"5s"}`)
 	// recorded returns a time after all writes so far, once that can be restored.
 	recorded := func() time.Time {
 		at := time.Now().UTC().Truncate(time.Second).Add(2 * time.Second)

@@ -78,16 +78,14 @@ func newShop(t *testing.T) *shop {
 	return s
 }
 
-// take stores and lists a snapshot with these keys, an hour after the one before.
+// take stores and lists a snapshot with these keys, an hour after the one before. Every second one is compressed.
 func (s *shop) take(keys ...string) string {
 	at := time.Date(2030, 1, 2, len(s.backup.Status.Snapshots), 0, 0, 0, time.UTC)
-	var object bytes.Buffer
-	sealed, err := snapshot.Seal(&object, bytes.NewReader(sample.Of(s.t, keys...)), s.key)
-	must(s.t, err)
+	object, sealed := sample.Seal(s.t, sample.Of(s.t, keys...), s.key, at.Hour()%2 == 1)
 	m := snapshot.Meta{Name: snapshot.SnapshotName(at), Namespace: "shop", Cluster: "orders", EtcdUID: "1", Size: sealed.Size, PlainSize: sealed.PlainSize, Sum: sealed.Sum, PlainSum: sealed.PlainSum}
 	signed, err := m.Sign(s.key)
 	must(s.t, err)
-	for name, content := range map[string]io.Reader{m.Name: &object, snapshot.MetaName(m.Name): bytes.NewReader(signed)} {
+	for name, content := range map[string]io.Reader{m.Name: bytes.NewReader(object), snapshot.MetaName(m.Name): bytes.NewReader(signed)} {
 		_, err := s.bucket.Put(s.t.Context(), name, content)
 		must(s.t, err)
 	}
