@@ -78,6 +78,8 @@ packages:
 
   - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5}}
   - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 9}}
+  - {path: test/suites/patroni, default: long, alone: {TestPatroniKeepsItsPrimary: 7}}
+  - {path: test/suites/unfamiliar, default: long, alone: {TestUnfamiliarCluster: 7}}
 
   - {path: test/suites/admission, default: ci, quick: [TestScaleSubresource]}
 
@@ -207,6 +209,7 @@ packages:
       - TestFirstStepOfTheREADME
       - TestReadingLeavesNothingBehind
       - TestResealedIsAccepted
+      - TestRestoreDrill
       - TestSomeRevisionsEqualALiveRead
     minutes: 14
   - {path: test/suites/disks, default: long, minutes: 2}

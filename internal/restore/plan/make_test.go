@@ -12,6 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
 const wholePlan = `Restore plan for etcd of cluster default/prod from backup nightly
@@ -152,6 +154,17 @@ func TestEstimatesUseTheUncompressedSize(t *testing.T) {
 		steps := strings.Join(p.Steps, "\n")
 		if p.WriteStopSeconds != 165 || !strings.Contains(steps, "within 21m0s") || !strings.Contains(steps, "about 3 minutes") {
 			t.Errorf("%s: got %d seconds and these steps, want those for 8 GiB:\n%s", name, p.WriteStopSeconds, steps)
+		}
+	}
+}
+
+func TestResourceVersionOfAnotherClusterCountsNoRevisions(t *testing.T) {
+	for hosting, want := range map[gate.Hosting]int64{gate.Here: 1234, gate.Elsewhere: 0} {
+		kube, f := apiServer(t, nil, world()...), &facts{request: Request{Namespace: "default"}, revision: 5234}
+		must(t, f.readChoice(t.Context(), kube))
+		f.gather(t.Context(), kube, preflight.Sources{Hosting: hosting, StoreErr: errNoAccess, BundleErr: errNoAccess})
+		if got := f.lost().Revisions; got != want {
+			t.Errorf("with hosting %d: %d revisions are lost, want %d", hosting, got, want)
 		}
 	}
 }
