@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
@@ -81,10 +82,12 @@ func isOf(m *v1alpha1.TalosMachine, n restore.Node) bool {
 }
 
 // leftOut is what a person has to do about the machines that were left out.
-func leftOut(m *restore.Marker) []string {
+func leftOut(m *restore.Marker, namespace string) []string {
 	said := m.LeftOutText()
 	if len(said) > 0 {
-		said = append(said, "If a machine is permanently gone, delete its TalosMachine: kubectl annotate talosmachine NAME "+v1alpha1.AnnotationAllowDelete+"=true, then kubectl delete talosmachine NAME.")
+		said = append(said, "If a machine is permanently gone, delete its TalosMachine: "+
+			shell.Command("kubectl", "annotate", "talosmachine", "NAME", "-n", namespace, v1alpha1.AnnotationAllowDelete+"=true")+" && "+
+			shell.Command("kubectl", "delete", "talosmachine", "NAME", "-n", namespace)+".")
 	}
 	return said
 }

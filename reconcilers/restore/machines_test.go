@@ -67,12 +67,14 @@ func TestStaying(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	m := &restore.Marker{State: restoring.State{Nodes: []restore.Node{{Machine: "cp-5", Address: "192.0.2.5"}}, Target: "cp-5"}}
-	if got := leftOut(m); got != nil {
+	if got := leftOut(m, "factory"); got != nil {
 		t.Errorf("got %q of nobody", got)
 	}
 	m.LeftOut = left[:1]
-	if got := leftOut(m); len(got) != 2 || !strings.HasPrefix(got[0], "cp-1 (192.0.2.1) is excluded from the restore and must stay powered off") ||
-		got[1] != "If a machine is permanently gone, delete its TalosMachine: kubectl annotate talosmachine NAME quorate.dev/allow-delete=true, then kubectl delete talosmachine NAME." {
+	if got := leftOut(m, "factory"); len(got) != 2 ||
+		!strings.HasPrefix(got[0], "cp-1 (192.0.2.1) is excluded from the restore and must stay powered off") ||
+		got[1] != "If a machine is permanently gone, delete its TalosMachine: "+
+			"kubectl annotate talosmachine NAME -n factory quorate.dev/allow-delete=true && kubectl delete talosmachine NAME -n factory." {
 		t.Errorf("got %q", got)
 	}
 }

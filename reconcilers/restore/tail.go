@@ -175,7 +175,7 @@ func (c *restoredCluster) summary(ctx context.Context) string {
 	if strangers := c.unknownControlPlanes(ctx); len(strangers) > 0 {
 		said = append(said, fmt.Sprintf("Control plane nodes that were added after the snapshot are unknown to Quorate until you recreate and approve their TalosMachines: %s.", conditions.List(strangers, 5)))
 	}
-	said = append(said, leftOut(m)...)
+	said = append(said, leftOut(m, c.key.Namespace)...)
 	for _, more := range []string{m.Alarms, m.AgentWarning} {
 		if more != "" {
 			said = append(said, more)

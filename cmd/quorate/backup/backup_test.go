@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -223,6 +225,28 @@ func TestVerifyPrintsTheLiveMembers(t *testing.T) {
 	w.stores(threeOClock, 70, func(*snapshot.Meta) {})
 	w.says(0, "verify hourly -n factory --snapshot "+twoOClock, " cp-2,cp-3 ")
 	w.says(0, "verify hourly -n factory --all", " cp-2,cp-3 ", " cp-1,cp-2 ")
+}
+
+// failsAfterDownload is a store that becomes unreachable once the snapshot twoOClock has been requested.
+type failsAfterDownload struct {
+	store.Store
+	isDown atomic.Bool
+}
+
+func (s *failsAfterDownload) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
+	if name == twoOClock {
+		s.isDown.Store(true)
+	} else if s.isDown.Load() {
+		return nil, store.Info{}, errors.New("the store is down")
+	}
+	return s.Store.Get(ctx, name)
+}
+
+func TestVerifyWarnsWithoutTheLiveMembers(t *testing.T) {
+	w := newBackupWorld(t)
+	w.stores(twoOClock, 60, func(m *snapshot.Meta) { m.Members = []snapshot.Member{{Name: "cp-2"}} })
+	w.store = &failsAfterDownload{Store: w.store}
+	w.says(0, "verify hourly -n factory", " cp-1,cp-2 ", "may include removed ones", "the store is down")
 }
 
 func TestBackupVerify(t *testing.T) {

@@ -129,7 +129,9 @@ func (w *workspace) prove(ctx context.Context, e snapshot.Meta) proof {
 		return proof{Snapshot: e.Name, Message: err.Error()}
 	}
 	// The database may still list removed members. The metadata has the live ones, which a listing drops.
-	if named, err := w.repository.Named(ctx, e.Name); err == nil && len(named.Base.Members) > 0 {
+	if named, err := w.repository.Named(ctx, e.Name); err != nil {
+		fmt.Fprintf(w.stderr, "Warning: the members of %s may include removed ones, because its metadata cannot be read: %v\n", e.Name, err)
+	} else if len(named.Base.Members) > 0 {
 		found.Members = named.Base.Members
 	}
 	p := proof{Snapshot: e.Name, Good: true, Revision: found.Revision, Keys: found.Keys}

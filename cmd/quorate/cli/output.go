@@ -27,13 +27,22 @@ func PrintData(w io.Writer, value any, output string) error {
 	err := encoder.Encode(value)
 	data := screen.JSON(buffer.Bytes())
 	if err == nil && output == "yaml" {
-		data, err = yaml.JSONToYAML(data)
+		data, err = toYAML(data)
 	}
 	if err != nil {
 		return fmt.Errorf("encode the output: %w", err)
 	}
 	_, err = screen.Bare(w).Write(data)
 	return err
+}
+
+// toYAML keeps the JSON, which is also YAML, if the YAML encoder would undo the escape of a character that a terminal obeys.
+func toYAML(escapedJSON []byte) ([]byte, error) {
+	data, err := yaml.JSONToYAML(escapedJSON)
+	if !bytes.Equal(screen.JSON(data), data) {
+		data = escapedJSON
+	}
+	return data, err
 }
 
 // AddOutputFlag adds the flag -o. The first format is the default.

@@ -40,8 +40,6 @@ const (
 	minWidth = 40
 )
 
-var formats = []string{"table", "json"}
-
 type options struct {
 	flags                *genericclioptions.ConfigFlags
 	allNamespaces        bool
@@ -67,13 +65,13 @@ func NewCommand() *cobra.Command {
 		&v1alpha1.EtcdList{}, &v1alpha1.TalosClusterList{}, &v1alpha1.ExternalEtcdBackupList{})
 	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "List across all namespaces.")
 	cmd.Flags().StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "Namespace that Quorate is installed in.")
-	cli.AddOutputFlag(cmd, &o.output, formats)
+	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.flags.AddFlags(cmd.Flags())
 	return cmd
 }
 
 func (o *options) run(cmd *cobra.Command, args []string) error {
-	if err := cmp.Or(cli.CheckOutput(o.output, formats), o.parseName(args)); err != nil {
+	if err := cmp.Or(cli.CheckOutput(o.output, cli.ListFormats), o.parseName(args)); err != nil {
 		return err
 	}
 	namespace, _, err := o.flags.ToRawKubeConfigLoader().Namespace()
@@ -106,7 +104,9 @@ func (o *options) run(cmd *cobra.Command, args []string) error {
 	for _, c := range status.Clusters {
 		screens = append(screens, terminal.Screen(c, status.Manager, widthOf(cmd.OutOrStdout())))
 	}
-	_, err = io.WriteString(cmd.OutOrStdout(), strings.Join(screens, "\n"))
+	text := strings.Join(screens, "\n")
+	_, err = io.WriteString(cmd.OutOrStdout(), text)
+	remindOfClusterFlags(cmd, text)
 	return err
 }
 
@@ -178,19 +178,33 @@ func (o *options) printList(cmd *cobra.Command, status report.Status) error {
 	}
 	if status.Manager.State != report.ManagerRunning {
 		printNote(cmd, status.Manager.Message)
+		remindOfClusterFlags(cmd, status.Manager.Message)
 	}
 	return nil
 }
 
-// commandFor repeats the flags that select the Kubernetes cluster and the installation, but no credentials.
-func commandFor(cmd *cobra.Command, c report.Cluster) string {
-	args := []string{"quorate", "status", c.Name, "-n", c.Namespace}
-	for _, name := range []string{"kubeconfig", "context", "server", "installation"} {
+// clusterFlags select the Kubernetes cluster. The flags for credentials are never printed.
+var clusterFlags = []string{"kubeconfig", "context", "cluster", "server"}
+
+func changedFlags(cmd *cobra.Command, names ...string) (args []string) {
+	for _, name := range names {
 		if flag := cmd.Flag(name); flag.Changed {
 			args = append(args, "--"+name+"="+flag.Value.String())
 		}
 	}
-	return shell.Command(args...)
+	return args
+}
+
+func commandFor(cmd *cobra.Command, c report.Cluster) string {
+	args := []string{"quorate", "status", c.Name, "-n", c.Namespace}
+	return shell.Command(slices.Concat(args, changedFlags(cmd, clusterFlags...), changedFlags(cmd, "installation"))...)
+}
+
+// remindOfClusterFlags follows a text with commands, which would run in the current context. That cluster may have the same names.
+func remindOfClusterFlags(cmd *cobra.Command, text string) {
+	if flags := changedFlags(cmd, clusterFlags...); len(flags) > 0 && report.MentionsCommand(text) {
+		printNote(cmd, "Add "+shell.Command(flags...)+" to each command that uses Kubernetes.")
+	}
 }
 
 func printNote(cmd *cobra.Command, text string) {

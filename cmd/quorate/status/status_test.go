@@ -26,6 +26,7 @@ func TestHealthyEtcd(t *testing.T) {
 	expect(t, a.run(t, 0, "carts"), "Restore: No backup.")
 	expect(t, a.run(t, 0, "orders -o json"), `"state": "Quorate", "current": true`, `"mayFail": 1`, `"leader": true`, `"revision": 100`,
 		`"quota": 2147483648`, `"problems": []`)
+	expect(t, a.run(t, 0, "orders -o yaml"), "state: Quorate", "problems: []")
 }
 
 func TestStaleStatusDoesNotLookHealthy(t *testing.T) {
@@ -67,7 +68,7 @@ func TestLossOfARestore(t *testing.T) {
 		want   string
 		change func(*v1alpha1.TalosEtcdBackupStatus)
 	}{
-		"recorded changes": {"Would lose the writes of the last 2 min", func(s *v1alpha1.TalosEtcdBackupStatus) {
+		"recorded changes": {"With --latest, would lose the writes of the last 2 min", func(s *v1alpha1.TalosEtcdBackupStatus) {
 			s.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{To: ago(2 * time.Minute), ToRevision: 200}}}
 		}},
 		"a newer import": {"Would lose the writes of the last 10 min", func(s *v1alpha1.TalosEtcdBackupStatus) {
@@ -134,6 +135,16 @@ func TestTalosClusterWithoutQuorum(t *testing.T) {
 	command := statusscreen.Check(t, output, "quorate restore talos-offline", "Voters needed: 2 of 3", "The node does not respond")
 	expect(t, command, "--store s3://backups/plant", "--to-latest --node-endpoint 192.0.2.1")
 	expect(t, output, "!leader", "!See above")
+
+	b.Status.Snapshots[0].UndoOf = "rewind"
+	op := &v1alpha1.TalosOperation{ObjectMeta: named("rewind")}
+	op.Spec.ClusterRef, op.Status.Phase = b.Spec.ClusterRef, v1alpha1.PhasePaused
+	op.Spec.EtcdRestore = &v1alpha1.EtcdRestoreSpec{BackupRef: v1alpha1.LocalRef{Name: b.Name}, Snapshot: "etcd-1"}
+	for step, snapshot := range map[v1alpha1.RestoreStep]string{"": "SNAPSHOT", v1alpha1.StepRejoining: "etcd-1"} {
+		op.Status.EtcdRestore = &v1alpha1.EtcdRestoreStatus{Step: step}
+		command = statusscreen.Check(t, serving(c, m, b, op).run(t, 0, "plant"), "quorate restore talos-offline")
+		expect(t, command, "--store s3://backups/plant --snapshot "+snapshot+" --node-endpoint 192.0.2.1")
+	}
 }
 
 func TestInstallationWithOnlyExternalBackups(t *testing.T) {
@@ -208,7 +219,7 @@ func TestTextOfObjectsIsNotObeyed(t *testing.T) {
 	e.Status.Members[0].Name = text
 	e.Status.LastErrors = []v1alpha1.LastError{{Code: text, Description: text}}
 	e.Status.LastOperation = &v1alpha1.LastOperation{Description: "b" + text}
-	for _, args := range []string{"orders", "", "-o json"} {
+	for _, args := range []string{"orders", "", "-o json", "-o yaml"} {
 		if got := serving(e).run(t, 0, args); strings.ContainsAny(got, "\x1b\u009b\u202e\r\x00\t") || strings.Contains(got, "\nNo problems") {
 			t.Errorf("status %s prints %q", args, got)
 		}

@@ -85,6 +85,8 @@ type RestorePoint struct {
 	Backup   string    `json:"backup"`
 	Time     time.Time `json:"time"`
 	Revision int64     `json:"revision"`
+	// NeedsLatest is set if only recorded changes reach this state. A restore without a target stops at the snapshot.
+	NeedsLatest bool `json:"needsLatest,omitempty"`
 }
 
 // restorePointOf is zero if the backup has no state that a restore is sure to choose by itself.
@@ -96,13 +98,14 @@ func restorePointOf(b v1alpha1.Backup) (newest RestorePoint) {
 	view := listed.View{TalosEtcdBackupStatus: &status}
 	for _, span := range view.Spans("") {
 		if span.To.After(newest.Time) {
-			newest = RestorePoint{b.GetName(), span.To.UTC(), span.ToRevision}
+			newest = RestorePoint{Backup: b.GetName(), Time: span.To.UTC(), Revision: span.ToRevision}
 		}
 	}
 	base := view.Base(&v1alpha1.RestoreTarget{Latest: true})
 	if _, mayBeReplaced := view.EndsAtSafetySnapshot(); mayBeReplaced || base.Name == "" || view.CheckSuccessor(base, newest.Revision) != nil {
 		return RestorePoint{}
 	}
+	newest.NeedsLatest = newest.Time.After(base.Time.Time) || newest.Revision > max(base.Revision, 1)
 	return newest
 }
 

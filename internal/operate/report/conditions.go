@@ -6,6 +6,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -87,6 +88,20 @@ var workReasons = []string{
 	v1alpha1.ReasonScalingIn, v1alpha1.ReasonScalingOut, v1alpha1.ReasonBootstrapMembersRemoval,
 }
 
+// defaultProgressDeadlineSeconds is the default of an Etcd's spec.progressDeadlineSeconds.
+const defaultProgressDeadlineSeconds = 600
+
+// isRolloutOverdue allows one progress deadline for each member. The controller does not set Stalled for a rolling update
+// that waits, for example for a canary, although that wait may never end.
+func isRolloutOverdue(o client.Object, c metav1.Condition) bool {
+	e, ok := o.(*v1alpha1.Etcd)
+	if !ok || c.Reason != v1alpha1.ReasonRollingOut {
+		return false
+	}
+	deadline := time.Duration(ptr.Deref(e.Spec.ProgressDeadlineSeconds, defaultProgressDeadlineSeconds)) * time.Second
+	return Now().Sub(c.LastTransitionTime.Time)/time.Duration(max(1, len(e.Status.Members))) > deadline
+}
+
 // addConditions needs the cluster's final state.
 func (c *Summary) addConditions(conditions []metav1.Condition) {
 	for _, condition := range conditions {
@@ -106,12 +121,15 @@ func (c *Summary) addConditions(conditions []metav1.Condition) {
 		case condition.Status == metav1.ConditionTrue:
 		case condition.Reason == v1alpha1.ReasonHibernated, condition.Reason == v1alpha1.ReasonDecommissioned:
 			n.State = State{Off, negated}
-		case c.State == BeingRestored, slices.Contains(workReasons, condition.Reason):
+		case c.State == BeingRestored, slices.Contains(workReasons, condition.Reason) && !isRolloutOverdue(c.object, condition):
 			n.State = State{Busy, negated}
 		default:
 			n.State = State{Warn, negated}
 		}
 		c.Conditions = append(c.Conditions, n)
+		if condition.Type == v1alpha1.ConditionReady {
+			c.hasReadyWarning = n.Severity <= Warn
+		}
 		if n.Severity == Busy && condition.Type != v1alpha1.ConditionQuorate {
 			c.work = append(c.work, n.Text)
 		}

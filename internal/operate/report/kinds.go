@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -112,12 +113,30 @@ func SummarizeTalos(f TalosObjects) *Summary {
 	if status.Lock != nil && c.Activity == "" {
 		c.work = append(c.work, "The cluster is locked for: "+status.Lock.Operation)
 	}
-	if b, ok := c.newestBackup().Object.(*v1alpha1.TalosEtcdBackup); ok {
-		recovery := preflight.RecoveryOf(b, "", f.Machines)
-		recovery.Target = &v1alpha1.RestoreTarget{Latest: true}
-		c.OfflineCommand = recovery.Command()
-	}
+	c.OfflineCommand = c.offlineCommand(f)
 	return c
+}
+
+// offlineCommand is empty only if no backup lists a snapshot.
+func (c *Summary) offlineCommand(f TalosObjects) string {
+	for _, op := range f.Operations { // A restore that has begun accepts no other snapshot.
+		spec := op.Spec.EtcdRestore
+		if spec == nil || op.Status.Phase != v1alpha1.PhasePaused || operate.Step(&op) == "" {
+			continue
+		}
+		if i := slices.IndexFunc(f.Backups, func(b v1alpha1.TalosEtcdBackup) bool { return b.Name == spec.BackupRef.Name }); i >= 0 {
+			return preflight.WithTarget(preflight.RecoveryOf(&f.Backups[i], spec.Snapshot, f.Machines), spec.Target).Command()
+		}
+	}
+	if b, ok := c.newestBackup().Object.(*v1alpha1.TalosEtcdBackup); ok {
+		return preflight.WithTarget(preflight.RecoveryOf(b, "", f.Machines), &v1alpha1.RestoreTarget{Latest: true}).Command()
+	}
+	for _, b := range f.Backups {
+		if len(b.Status.AllSnapshots()) > 0 {
+			return preflight.RecoveryOf(&b, "", f.Machines).Command() // The user must fill in the snapshot.
+		}
+	}
+	return ""
 }
 
 // StepOf returns the step of a Talos restore, which is Preparing while nothing has been changed.

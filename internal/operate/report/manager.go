@@ -36,6 +36,9 @@ type Manager struct {
 	// LastSeen is when a manager last renewed its Lease, if that is known.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
 	Message  string    `json:"message"`
+
+	// doctor is the command that checks the manager's installation.
+	doctor string
 }
 
 // ReadManager judges by the leader election Lease in the installation's namespace. The age of a status says nothing, because
@@ -43,27 +46,27 @@ type Manager struct {
 func ReadManager(ctx context.Context, kube client.Reader, installation string) Manager {
 	var election coordinationv1.Lease
 	err := kube.Get(ctx, client.ObjectKey{Namespace: installation, Name: lease.Election}, &election)
-	doctor := shell.Command("quorate", "doctor", "--installation", installation)
+	m := Manager{State: ManagerUnknown, doctor: shell.Command("quorate", "doctor", "--installation", installation)}
+	if renewed := election.Spec.RenewTime; renewed != nil {
+		m.LastSeen = renewed.UTC()
+	}
 	const unknown = "This status may be out of date. "
-	switch {
+	switch age := Now().Sub(m.LastSeen); {
 	case apierrors.IsForbidden(err):
-		return Manager{State: ManagerUnknown, Message: unknown + "To see whether a manager runs, you need the role quorate-viewer in namespace " +
-			installation + "."}
+		m.Message = unknown + "To see whether a manager runs, you need the role quorate-viewer in namespace " + installation + "."
 	case client.IgnoreNotFound(err) != nil:
-		return Manager{State: ManagerUnknown, Message: fmt.Sprintf(unknown+"Cannot read the manager's Lease: %v.", operate.UnwrapURLError(err))}
-	case election.Spec.RenewTime == nil:
-		return Manager{State: ManagerAbsent, Message: "No manager in namespace " + installation + " keeps this status current. " +
-			"If Quorate is installed elsewhere, pass --installation. Otherwise, run: " + doctor}
-	}
-	seen := election.Spec.RenewTime.UTC()
-	switch age := Now().Sub(seen); {
+		m.Message = fmt.Sprintf(unknown+"Cannot read the manager's Lease: %v.", operate.UnwrapURLError(err))
+	case m.LastSeen.IsZero():
+		m.State, m.Message = ManagerAbsent, "No manager in namespace "+installation+" keeps this status current. "+
+			"If Quorate is installed elsewhere, pass --installation. Otherwise, run: "+m.doctor
 	case age > ManagerAbsentAfter:
-		return Manager{ManagerAbsent, seen, "No manager has kept this status current for " + FormatDuration(age) + ". Run: " + doctor}
+		m.State, m.Message = ManagerAbsent, "No manager has kept this status current for "+FormatDuration(age)+". Run: "+m.doctor
 	case age < -managerSilentAfter:
-		return Manager{ManagerUnknown, seen, unknown + "The manager's clock is ahead of this machine's by " + FormatDuration(-age) + " or more."}
+		m.Message = unknown + "The manager's clock is ahead of this machine's by " + FormatDuration(-age) + " or more."
 	case age > managerSilentAfter, ptr.Deref(election.Spec.HolderIdentity, "") == "":
-		return Manager{ManagerUnknown, seen, unknown + "No manager has led for " + FormatDuration(age) + ". If that lasts, run: " + doctor}
+		m.Message = unknown + "No manager has led for " + FormatDuration(age) + ". If that lasts, run: " + m.doctor
 	default:
-		return Manager{ManagerRunning, seen, "Running, seen " + FormatDuration(age) + " ago."}
+		m.State, m.Message = ManagerRunning, "Running, seen "+FormatDuration(age)+" ago."
 	}
+	return m
 }

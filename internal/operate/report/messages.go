@@ -1,6 +1,7 @@
 package report
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -24,15 +25,24 @@ func IndexClause(text, part string) int {
 	return -1
 }
 
+var commandStart = regexp.MustCompile(`\b(kubectl|quorate|talosctl|etcdctl) [a-z-]`)
+
+// MentionsCommand reports whether a text has a command, complete or not.
+func MentionsCommand(text string) bool { return commandStart.MatchString(text) }
+
 // Shown has the normalized messages that a reader has seen. Controllers repeat the sentences of one problem in several places.
 type Shown []string
 
 // maxRepeated is the length of the longest sentence, such as "Renew it", that is repeated after a new cause.
 const maxRepeated = 60
 
-// Add records a message, and returns it without the sentences that the reader has seen.
+// Add records a message, and returns it without the sentences that the reader has seen. A message with a new command stays
+// whole, because any of its sentences may say when the command is unsafe.
 func (s *Shown) Add(message string) string {
 	kept := s.unseen(message)
+	if MentionsCommand(kept) {
+		kept = screen.Line(message)
+	}
 	*s = append(*s, Normalize(message))
 	return kept
 }

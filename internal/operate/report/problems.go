@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -26,11 +27,13 @@ type Problem struct {
 	Inspect string `json:"inspect"`
 }
 
-// problems lists each problem once, beginning with the quorum.
-func (c *Summary) problems() []Problem {
+// problems lists each problem once, beginning with the quorum. doctor is the command that checks the installation.
+func (c *Summary) problems(doctor string) []Problem {
 	out := []Problem{}
-	for _, item := range slices.Concat(c.quorumItems(), c.Attention, c.Conditions, c.warnings, c.backupItems(), c.otherItems()) {
-		// The state "at risk" follows from the number of healthy voters. Ready has the cause, if there is one.
+	items := slices.Concat(c.quorumItems(doctor), c.memberItems(), c.Attention, c.Conditions, c.warnings,
+		c.backupItems(), c.otherItems(doctor))
+	for _, item := range items {
+		// The state "at risk" follows from the number of healthy voters. Ready or memberItems reports any unhealthy member.
 		if item.Severity > Warn || item.State == c.State && !c.Down() {
 			continue
 		}
@@ -52,13 +55,13 @@ func (c *Summary) problems() []Problem {
 	return out
 }
 
-func (c *Summary) quorumItems() []Item {
+func (c *Summary) quorumItems(doctor string) []Item {
 	item := Item{State: c.State, Text: c.Why, Since: c.Since, Object: c.object}
 	switch {
 	case c.State == unknownState:
 		item.State = State{Warn, "The state is unknown"}
 		if c.Since.IsZero() {
-			item.Text += " If that lasts, check that a manager serves this namespace: quorate doctor"
+			item.Text += " If that lasts, check that a manager serves this namespace: " + doctor
 		}
 	case !c.Down():
 		return nil
@@ -67,6 +70,21 @@ func (c *Summary) quorumItems() []Item {
 			"and run this command, which shows its plan first: " + c.OfflineCommand
 	}
 	return []Item{item}
+}
+
+// memberItems reports unhealthy members while Ready does not, as when Ready describes the wait for a snapshot.
+func (c *Summary) memberItems() []Item {
+	var names []string
+	for _, m := range c.Members {
+		if m.State.Severity == Bad {
+			names = append(names, cmp.Or(m.Name, string(m.ID)))
+		}
+	}
+	if len(names) == 0 || c.Down() || c.hasReadyWarning {
+		return nil
+	}
+	text := "Unhealthy: " + strings.Join(names, ", ") + "."
+	return []Item{{State: State{Warn, "Not all members are healthy"}, Text: text, Object: c.object}}
 }
 
 // IsStopped reports whether the cluster has no quorum on purpose, because it is hibernated or decommissioned.
@@ -98,7 +116,7 @@ func (c *Summary) backupItems() (out []Item) {
 const nearQuota = 0.8
 
 // otherItems returns the problems that no condition reports.
-func (c *Summary) otherItems() (out []Item) {
+func (c *Summary) otherItems(doctor string) (out []Item) {
 	add := func(title, text string) {
 		out = append(out, Item{State: State{Warn, title}, Text: text, Object: c.object})
 	}
@@ -107,7 +125,7 @@ func (c *Summary) otherItems() (out []Item) {
 			"If most of it is in use, delete keys, keep less history with spec.etcd.autoCompaction, or increase spec.etcd.quota.")
 	}
 	if c.isOutdated {
-		add("The status is out of date", "The manager has not finished a check with the current spec. If that lasts, run: quorate doctor")
+		add("The status is out of date", "The manager has not finished a check with the current spec. If that lasts, run: "+doctor)
 	}
 	if len(c.deniedKinds) > 0 {
 		add("The status is incomplete", DescribeDenied(c.deniedKinds))

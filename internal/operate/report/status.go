@@ -82,7 +82,9 @@ func (c *Cluster) worstSeverity() Severity {
 }
 
 func clusterOf(s *Summary, manager Manager) Cluster {
-	c := Cluster{Summary: *s, Label: s.State.Label, Space: s.space, RestorePoint: s.newestBackup().restorable, Problems: s.problems()}
+	c := Cluster{
+		Summary: *s, Label: s.State.Label, Space: s.space, RestorePoint: s.newestBackup().restorable, Problems: s.problems(manager.doctor),
+	}
 	switch {
 	case s.State == unknownState:
 	case manager.State == ManagerAbsent:

@@ -45,7 +45,7 @@ type Summary struct {
 	Conditions []Item `json:"-"`
 	// ActivityDetail explains Activity.
 	ActivityDetail string `json:"-"`
-	// OfflineCommand restores the newest state of a TalosCluster without the Kubernetes API.
+	// OfflineCommand restores a TalosCluster, or resumes its paused restore, without the Kubernetes API.
 	OfflineCommand string `json:"-"`
 
 	object client.Object
@@ -57,6 +57,8 @@ type Summary struct {
 	deniedKinds []string
 	// isOutdated is set if the manager has not checked the cluster with its current spec, or has failed to.
 	isOutdated bool
+	// hasReadyWarning is set if the Ready condition reports a problem, and not requested work.
+	hasReadyWarning bool
 }
 
 // Down reports whether the cluster has lost its quorum unexpectedly.

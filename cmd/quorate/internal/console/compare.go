@@ -224,7 +224,10 @@ func (c *comparison) describe(ctx context.Context) (metas []snapshot.Meta, _ err
 }
 
 func (c *comparison) command() string {
-	words := []string{"quorate", "backup", "diff", strings.ToLower(operate.KindOf(c.backup)) + "/" + c.Backup, c.From, c.To, "--namespace", c.Namespace}
+	words := []string{
+		"quorate", "backup", "diff", strings.ToLower(operate.KindOf(c.backup)) + "/" + c.Backup,
+		"--snapshot", c.From, "--to-snapshot", c.To, "--namespace", c.Namespace,
+	}
 	if c.Prefix != "" {
 		words = append(words, "--prefix", c.Prefix)
 	}

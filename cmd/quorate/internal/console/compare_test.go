@@ -155,7 +155,7 @@ func TestComparison(t *testing.T) {
 		t.Errorf("%d temporary files are left after %s", scratch(), body)
 	}
 	page, _ := s.send(asHTML, result, nil, http.StatusOK, "207 deleted, 0 changed, 4 added", "<code>/orders/</code>", "and 7 more", "in namespace shop</th>",
-		"&lt;script&gt;", `/a\x1b[2J\xff\u202e`, "(9006 bytes)", "backup diff etcdbackup/hourly "+before)
+		"&lt;script&gt;", `/a\x1b[2J\xff\u202e`, "(9006 bytes)", "backup diff etcdbackup/hourly", "--snapshot "+before, "--to-snapshot ")
 	if strings.Contains(page, "<script>") || strings.Contains(page, "data-live") {
 		t.Errorf("the page has a key as markup, or keeps updating:\n%s", page)
 	}

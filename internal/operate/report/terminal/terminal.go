@@ -51,7 +51,7 @@ func describeQuorum(c report.Cluster) string {
 		return fmt.Sprintf("Healthy voters: %d of %d. Failures tolerated: %d.", c.Count.Healthy, c.Count.Voters, *c.MayFail)
 	case c.Quorate == metav1.ConditionUnknown:
 		return "Unknown."
-	case c.IsStopped():
+	case c.IsStopped(), c.Quorate == metav1.ConditionTrue:
 		return c.Why
 	case c.Count.Voters == 0:
 		return "None. etcd has not reported any members."
@@ -75,7 +75,11 @@ func describeSpace(s report.Space) string {
 
 func describeLoss(c report.Cluster) string {
 	if p := c.RestorePoint; !p.Time.IsZero() {
-		return fmt.Sprintf("Would lose the writes of the last %s (after %s, backup %s).", age(p.Time), p.Time.Format(time.RFC3339), p.Backup)
+		loses := "Would lose"
+		if p.NeedsLatest {
+			loses = "With --latest, would lose"
+		}
+		return fmt.Sprintf("%s the writes of the last %s (after %s, backup %s).", loses, age(p.Time), p.Time.Format(time.RFC3339), p.Backup)
 	}
 	return whyNoRestorePoint(c) + "."
 }
@@ -112,11 +116,12 @@ func problemRows(c report.Cluster, width int) (rows []string) {
 		return []string{"", "No problems."}
 	}
 	const indent = "  "
-	var shown report.Shown
+	shown := map[string]*report.Shown{} // The same sentence about another object is another fact.
 	isInspected := map[string]bool{}
 	for _, p := range c.Problems {
 		rows = append(append(rows, ""), screen.Wrap(sanitize(heading(p)), indent, width)...)
-		message := shown.Add(p.Message)
+		shown[p.Object] = cmp.Or(shown[p.Object], &report.Shown{})
+		message := shown[p.Object].Add(p.Message)
 		if message == "" && p.Message != "" {
 			message = "See above."
 		}
