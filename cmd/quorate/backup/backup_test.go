@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -227,26 +225,18 @@ func TestVerifyPrintsTheLiveMembers(t *testing.T) {
 	w.says(0, "verify hourly -n factory --all", " cp-2,cp-3 ", " cp-1,cp-2 ")
 }
 
-// failsAfterDownload is a store that becomes unreachable once the snapshot twoOClock has been requested.
-type failsAfterDownload struct {
-	store.Store
-	isDown atomic.Bool
-}
-
-func (s *failsAfterDownload) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
-	if name == twoOClock {
-		s.isDown.Store(true)
-	} else if s.isDown.Load() {
-		return nil, store.Info{}, errors.New("the store is down")
-	}
-	return s.Store.Get(ctx, name)
-}
-
+// The command remembers most metadata that it has read, so this test uses the store directly.
 func TestVerifyWarnsWithoutTheLiveMembers(t *testing.T) {
 	w := newBackupWorld(t)
-	w.stores(twoOClock, 60, func(m *snapshot.Meta) { m.Members = []snapshot.Member{{Name: "cp-2"}} })
-	w.store = &failsAfterDownload{Store: w.store}
-	w.says(0, "verify hourly -n factory", " cp-1,cp-2 ", "may include removed ones", "the store is down")
+	var listed snapshot.Meta
+	w.stores(twoOClock, 60, func(m *snapshot.Meta) { listed = *m })
+	check(t, w.store.Delete(t.Context(), snapshot.MetaName(twoOClock)))
+	var stderr bytes.Buffer
+	work := &workspace{options: &options{inspector: w}, stderr: &stderr}
+	work.repository.Store, work.repository.Key, work.repository.Scratch = w.store, w.key, t.TempDir()
+	if p := work.prove(t.Context(), listed); !p.Good || !strings.Contains(stderr.String(), "may include removed ones") {
+		t.Errorf("got %+v and %q, want a good snapshot and a warning", p, &stderr)
+	}
 }
 
 func TestBackupVerify(t *testing.T) {
