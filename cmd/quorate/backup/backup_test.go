@@ -225,6 +225,20 @@ func TestVerifyPrintsTheLiveMembers(t *testing.T) {
 	w.says(0, "verify hourly -n factory --all", " cp-2,cp-3 ", " cp-1,cp-2 ")
 }
 
+// The command remembers most metadata that it has read, so this test uses the store directly.
+func TestVerifyWarnsWithoutTheLiveMembers(t *testing.T) {
+	w := newBackupWorld(t)
+	var listed snapshot.Meta
+	w.stores(twoOClock, 60, func(m *snapshot.Meta) { listed = *m })
+	check(t, w.store.Delete(t.Context(), snapshot.MetaName(twoOClock)))
+	var stderr bytes.Buffer
+	work := &workspace{options: &options{inspector: w}, stderr: &stderr}
+	work.repository.Store, work.repository.Key, work.repository.Scratch = w.store, w.key, t.TempDir()
+	if p := work.prove(t.Context(), listed); !p.Good || !strings.Contains(stderr.String(), "may include removed ones") {
+		t.Errorf("got %+v and %q, want a good snapshot and a warning", p, &stderr)
+	}
+}
+
 func TestBackupVerify(t *testing.T) {
 	w := newBackupWorld(t)
 	w.gives(1, "", "the store has no complete snapshot of the cluster\n", "verify", "hourly")
