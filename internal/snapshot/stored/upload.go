@@ -1,6 +1,7 @@
 package stored
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
+
+// packAhead is one part of an upload, in bytes. The next part is compressed and encrypted while the store receives the previous one.
+const packAhead = 8 << 20
 
 // localFile is a plain snapshot whose checksum was verified.
 type localFile struct {
@@ -73,7 +77,12 @@ func (f *localFile) upload(ctx context.Context, to Putter, key *snapshot.Key, me
 			return nil
 		})
 		sealed, info, err = putSealed(ctx, to, meta.Name, io.NopCloser(plain), func(w io.Writer) (snapshot.Sealed, error) {
-			return snapshot.Pack(w, plain, key, sizeToCompress)
+			ahead := bufio.NewWriterSize(w, int(min(f.size, packAhead)))
+			sealed, err := snapshot.Pack(ahead, plain, key, sizeToCompress)
+			if err != nil {
+				return sealed, err
+			}
+			return sealed, ahead.Flush()
 		})
 		return err
 	})
