@@ -67,7 +67,8 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 			l.failCalls(handshake("error reading server preface: remote error: tls: unknown certificate authority"))
 		}, v1alpha1.ReasonBlocked,
 			"No quorum: etcd is running in 3 of 3 pods, but serves no requests. The CA in the TLS Secrets was replaced after main-0, main-1, main-2 started, and a running member does not trust a new CA. " +
-				"Quorate is restarting these pods."},
+				"Quorate restarts only unready pods, and waits for the first one to become ready. " +
+				"If it does not, issue the server and client certificates from the same CA, or put the previous ones back."},
 
 		{"no quorum: the members cannot reach each other", func(l *life) {
 			l.setUnready("main-0", "main-1", "main-2")

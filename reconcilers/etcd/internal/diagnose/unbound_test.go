@@ -51,13 +51,35 @@ func TestUnboundPVCsAreExplained(t *testing.T) {
 	}
 }
 
-func TestRestoredPVCIsNotBlamedOnTheClass(t *testing.T) {
-	s := &state.Observed{Clock: clocktesting.NewFakeClock(time.Now())}
-	pvc := &corev1.PersistentVolumeClaim{
-		Spec:   corev1.PersistentVolumeClaimSpec{DataSource: &corev1.TypedLocalObjectReference{Kind: "VolumeSnapshot"}},
-		Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimPending},
-	}
-	if got := whyUnbound(s, pvc); got.Text != "its PVC is waiting for a restored volume" {
-		t.Errorf("got %+v", got)
+func TestRestoredPVCKeepsItsCauseWithAnotherRemedy(t *testing.T) {
+	missingClass := state.Event{Reason: state.ReasonProvisioningFailed, Note: "class fast not found"}
+	for name, c := range map[string]struct {
+		class         *string
+		provisioner   string
+		event         state.Event
+		cause, remedy string
+	}{
+		"no default class": {cause: "has no default StorageClass", remedy: "Mark a StorageClass as the default"},
+		"a missing class":  {class: new("fast"), event: missingClass, cause: missingClass.Note, remedy: "StorageClass, which is fast"},
+		"a missing driver": {class: new("fast"), provisioner: "csi.example.com", cause: "has not created its volume", remedy: "storage driver"},
+		"no known cause":   {class: new("fast"), cause: "waiting for a restored volume", remedy: "the tool that restores"},
+	} {
+		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "main"}}
+		s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Clock: clocktesting.NewFakeClock(time.Now())}
+		s.PVCs = []corev1.PersistentVolumeClaim{{
+			ObjectMeta: metav1.ObjectMeta{
+				Name:        s.Names.PVC(1),
+				Labels:      map[string]string{veleroRestoreLabel: "nightly"},
+				Annotations: map[string]string{provisionerAnnotation: c.provisioner},
+			},
+			Spec:   corev1.PersistentVolumeClaimSpec{StorageClassName: c.class},
+			Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimPending},
+		}}
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Names.Pod(1)}, Status: corev1.PodStatus{Phase: corev1.PodPending}}
+		s.PodEvents = map[string]state.PodEvents{pod.Name: {Obstacle: c.event}}
+		got := memberProblem(s, pod)
+		if !strings.HasSuffix(got.Text, c.cause) || !strings.Contains(got.Remedy, c.remedy) || strings.Contains(got.Remedy, "spec.storage") {
+			t.Errorf("%s: got %+v, want %q and %q", name, got, c.cause, c.remedy)
+		}
 	}
 }

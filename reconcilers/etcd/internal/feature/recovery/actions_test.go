@@ -101,6 +101,19 @@ func TestSeedPVCThatAwaitsASnapshotIsKept(t *testing.T) {
 	}
 }
 
+func TestRestoredSeedPVCOfANewEtcdIsKept(t *testing.T) {
+	for _, phase := range []corev1.PersistentVolumeClaimPhase{corev1.ClaimPending, corev1.ClaimBound} {
+		j := newJob(1)
+		deleted, pvc := recordDeletions(j), j.State.PVC(0)
+		pvc.Status.Phase, pvc.Spec.VolumeName, pvc.Spec.Resources.Requests[corev1.ResourceStorage] = phase, "", resource.MustParse("1Gi")
+		pvc.Spec.DataSource = &corev1.TypedLocalObjectReference{Kind: "VolumeSnapshot"}
+		j.Out.Status.ClusterID, j.State.Etcd.Spec.Storage.Size = "", new(resource.MustParse("2Gi"))
+		if err := (seeder{j}).deleteWrongSeedPVC(t.Context(), &corev1.Pod{}, 0); err != nil || len(*deleted) > 0 {
+			t.Errorf("%s: deleted %v (%v)", phase, *deleted, err)
+		}
+	}
+}
+
 func TestSeedIsOutdatedOnceMembersMayHaveRun(t *testing.T) {
 	for name, change := range map[string]func(*state.Observed){
 		"another operation":       func(s *state.Observed) { s.Etcd.Status.Recovery.Token = "other" },

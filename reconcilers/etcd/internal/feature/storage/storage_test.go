@@ -86,6 +86,22 @@ func TestFailedExpansionIsReportedAndCanBeLowered(t *testing.T) {
 	}
 }
 
+func TestFailedExpansionIsStillReportedAfterARevert(t *testing.T) {
+	for _, size := range []string{"64Gi", "20Gi", "16Gi"} {
+		s := healthy()
+		pvc := s.PVC(0)
+		s.Etcd.Spec.Storage.Size, pvc.Spec.Resources.Requests[corev1.ResourceStorage] = new(resource.MustParse(size)), resource.MustParse("64Gi")
+		pvc.Status.Capacity = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("16Gi")}
+		pvc.Status.Conditions = []corev1.PersistentVolumeClaimCondition{
+			{Type: corev1.PersistentVolumeClaimControllerResizeError, Status: corev1.ConditionTrue, Message: "no room"},
+		}
+		got := diagnose.MismatchedVolumes(s, nil)
+		if !strings.Contains(got, "no room.") || !strings.Contains(got, "above 16Gi") || strings.Contains(got, "only to new PVCs") {
+			t.Errorf("%s: the status says %q", size, got)
+		}
+	}
+}
+
 func TestPendingFileSystemResizeIsExplained(t *testing.T) {
 	s := healthy()
 	s.Etcd.Spec.Storage.Size = new(resource.MustParse("16Gi"))
