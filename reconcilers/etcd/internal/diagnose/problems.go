@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -89,8 +88,7 @@ func startObstacle(s *state.Observed, pod *corev1.Pod) Problem {
 	case e.Reason == "" || !AwaitsContainers(pod):
 		return Problem{}
 	case e.Reason == state.ReasonProvisioningFailed:
-		return Problem{afterPodProblem(s, pod, "its volume cannot be provisioned: "+note),
-			"Check spec.storage.class, which is " + ptr.Deref(s.Etcd.Spec.Storage.Class, "not set") + ", and the provisioner of that StorageClass"}
+		return Problem{afterPodProblem(s, pod, "its volume cannot be provisioned: "+note), provisioningRemedy(s, pod)}
 	case e.Reason == state.ReasonFailedSandbox:
 		return Problem{"the pod's sandbox cannot be created: " + note, "Check the network plugin and the container runtime of node " + pod.Spec.NodeName}
 	case e.Reason == state.ReasonFailedAttach:

@@ -125,11 +125,8 @@ func whyRunningMembersFail(s *state.Observed, c voterCount) string {
 	cause, failure := dial.CauseInText(err.Error()), CallFailure(err.Error())
 	switch outdated := podsWithOtherCAs(s); {
 	case len(outdated) > 0 && (cause.IsTLS() || c.ready == 0):
-		remedy := "Quorate is restarting these pods."
-		if s.IsPaused() {
-			remedy = "Unset spec.paused so that Quorate restarts these pods, or put the previous certificates back."
-		}
-		return fmt.Sprintf("The CA in the TLS Secrets was replaced after %s started, and a running member does not trust a new CA. %s", strings.Join(outdated, ", "), remedy)
+		return fmt.Sprintf("The CA in the TLS Secrets was replaced after %s started, and a running member does not trust a new CA. %s",
+			strings.Join(outdated, ", "), replacedCARemedy(s))
 	case cause.IsTLS():
 		return fmt.Sprintf("Connections to the members fail because %s. Check the certificates and ca.crt in the Secrets of spec.etcd.clientTLS.", failure)
 	case c.starting:
@@ -142,6 +139,18 @@ func whyRunningMembersFail(s *state.Observed, c voterCount) string {
 			cmp.Or(settings.PeerPort, 2380))
 	}
 	return fmt.Sprintf("The request for the member list failed (%s). Check the logs of container etcd.", failure)
+}
+
+// replacedCARemedy follows the rolling update, which goes on without a ready pod only for members that distrust their peers.
+func replacedCARemedy(s *state.Observed) string {
+	switch {
+	case s.IsPaused():
+		return "Unset spec.paused so that Quorate restarts these pods, or put the previous certificates back."
+	case slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return DistrustsPeers(s, &pod) }):
+		return "Quorate is restarting these pods."
+	}
+	return "Quorate restarts only unready pods, and waits for the first one to become ready. " +
+		"If it does not, issue the server and client certificates from the same CA, or put the previous ones back."
 }
 
 // lastAttempt returns the last of joined errors. That attempt went to the members themselves. The

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -17,52 +18,69 @@ const veleroRestoreLabel = "velero.io/restore-name"
 
 // IsBlankPVC reports whether a PVC has no volume yet and would get an empty one, so that deleting the PVC loses nothing.
 func IsBlankPVC(pvc *corev1.PersistentVolumeClaim) bool {
-	return isUnbound(pvc) && !awaitsData(pvc)
+	return isUnbound(pvc) && !IsRestoredPVC(pvc)
 }
 
 func isUnbound(pvc *corev1.PersistentVolumeClaim) bool {
 	return pvc != nil && pvc.Status.Phase == corev1.ClaimPending && pvc.Spec.VolumeName == ""
 }
 
-// awaitsData reports whether an unbound PVC asks for a snapshot, a clone or an existing volume, which Quorate's own PVCs never do.
+// IsRestoredPVC reports whether a PVC asks for a snapshot, a clone or an existing volume, which Quorate's own PVCs never do.
 // Velero's file system restore leaves no trace in the spec, because it copies the files once the pod has mounted the volume.
-func awaitsData(pvc *corev1.PersistentVolumeClaim) bool {
+func IsRestoredPVC(pvc *corev1.PersistentVolumeClaim) bool {
 	return pvc.Spec.DataSource != nil || pvc.Spec.DataSourceRef != nil || pvc.Spec.Selector != nil || pvc.Labels[veleroRestoreLabel] != ""
+}
+
+// memberPVC returns the PVC of a member's pod, or nil.
+func memberPVC(s *state.Observed, pod *corev1.Pod) *corev1.PersistentVolumeClaim {
+	for i := range render.MaxOrdinals {
+		if s.Names.Pod(i) == pod.Name {
+			return s.PVC(i)
+		}
+	}
+	return nil
 }
 
 // unboundProblem says why a pod's PVC gets no volume, where neither the scheduler nor a warning event does.
 func unboundProblem(s *state.Observed, pod *corev1.Pod) Problem {
-	for i := range render.MaxOrdinals {
-		if s.Names.Pod(i) != pod.Name {
-			continue
-		}
-		if p := whyUnbound(s, s.PVC(i)); p.Text != "" && pod.Spec.NodeName == "" {
-			return Problem{afterPodProblem(s, pod, p.Text), p.Remedy}
-		}
+	if p := whyUnbound(s, memberPVC(s, pod)); p.Text != "" && pod.Spec.NodeName == "" {
+		return Problem{afterPodProblem(s, pod, p.Text), p.Remedy}
 	}
 	return Problem{}
 }
+
+// restoreAgainRemedy takes the place of advice to change spec.storage.class, which does not replace a restored PVC.
+const restoreAgainRemedy = "restore the PVC again with another StorageClass"
 
 func whyUnbound(s *state.Observed, pvc *corev1.PersistentVolumeClaim) Problem {
 	if !isUnbound(pvc) {
 		return Problem{}
 	}
-	class, provisioner := pvc.Spec.StorageClassName, pvc.Annotations[provisionerAnnotation]
-	switch {
-	case awaitsData(pvc): // A new spec.storage.class does not replace this PVC.
-		if s.Clock.Since(pvc.CreationTimestamp.Time) >= StartTimeout {
-			return Problem{"its PVC is waiting for a restored volume", "Check the PVC's events, and the tool that restores the volume"}
-		}
+	classRemedy := "Set spec.storage.class to a class that kubectl get storageclass lists, or mark one as the default"
+	driverRemedy := "Check that this storage driver is installed and running, or change spec.storage.class"
+	if IsRestoredPVC(pvc) {
+		classRemedy = "Mark a StorageClass as the default, or " + restoreAgainRemedy
+		driverRemedy = "Check this storage driver and the tool that restores the volume, or " + restoreAgainRemedy
+	}
+	switch provisioner := pvc.Annotations[provisionerAnnotation]; {
+	case provisioner == "" && pvc.Spec.StorageClassName == nil: // Kubernetes fills in the default class as soon as there is one.
+		return Problem{"its PVC has no StorageClass, because the cluster has no default StorageClass", classRemedy}
+	case s.Clock.Since(pvc.CreationTimestamp.Time) < StartTimeout: // A working driver also takes a while.
 	case provisioner != "":
-		if s.Clock.Since(pvc.CreationTimestamp.Time) >= StartTimeout { // A working driver also takes a while.
-			return Problem{"provisioner " + provisioner + " has not created its volume",
-				"Check that this storage driver is installed and running, or change spec.storage.class"}
-		}
-	case class == nil: // Kubernetes fills in the default class as soon as there is one.
-		return Problem{"its PVC has no StorageClass, because the cluster has no default StorageClass",
-			"Set spec.storage.class to a class that kubectl get storageclass lists, or mark one as the default"}
+		return Problem{"provisioner " + provisioner + " has not created its volume", driverRemedy}
+	case IsRestoredPVC(pvc):
+		return Problem{"its PVC is waiting for a restored volume", "Check the PVC's events, and the tool that restores the volume"}
 	}
 	return Problem{}
+}
+
+func provisioningRemedy(s *state.Observed, pod *corev1.Pod) string {
+	if pvc := memberPVC(s, pod); pvc != nil && IsRestoredPVC(pvc) {
+		return "Check the PVC's StorageClass, which is " + ptr.Deref(pvc.Spec.StorageClassName, "not set") +
+			", and the tool that restores the volume. If the class is missing, create it, or " + restoreAgainRemedy
+	}
+	return "Check spec.storage.class, which is " + ptr.Deref(s.Etcd.Spec.Storage.Class, "not set") +
+		", and the provisioner of that StorageClass"
 }
 
 // afterPodProblem appends a cause to what the pod's status says.

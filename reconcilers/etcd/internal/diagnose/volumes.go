@@ -86,26 +86,33 @@ func CheckOldData(s *state.Observed) error {
 // MismatchedVolumes names the volumes that differ from spec.storage, and says why. It is empty if there are none.
 func MismatchedVolumes(s *state.Observed, expansionErrors map[string]error) string {
 	size, class := render.VolumeSize(s.Etcd), s.Etcd.Spec.Storage.Class
-	smaller, last := map[string][]string{}, 0
+	smaller, reverted, last := map[string][]string{}, map[string][]string{}, 0
 	var others, texts []string
 	for i := range s.Replicas() {
 		pvc, capacity := s.BoundPVC(i)
 		if pvc == nil {
 			continue
 		}
+		hasFailed := ExpansionFailure(pvc) != nil && pvc.Spec.Resources.Requests.Storage().Cmp(*capacity) > 0
 		if capacity.Cmp(size) < 0 {
 			why := whyNotExpanded(pvc, expansionErrors[pvc.Name])
 			smaller[why] = append(smaller[why], fmt.Sprintf("%s (%s)", pvc.Name, capacity))
+		} else if hasFailed {
+			why := whyNotExpanded(pvc, nil)
+			reverted[why] = append(reverted[why], fmt.Sprintf("%s (%s)", pvc.Name, pvc.Spec.Resources.Requests.Storage()))
 		}
 		switch {
 		case class != nil && ptr.Deref(pvc.Spec.StorageClassName, *class) != *class:
 			others, last = append(others, fmt.Sprintf("%s (%s of class %s)", pvc.Name, capacity, *pvc.Spec.StorageClassName)), i
-		case pvc.Spec.Resources.Requests.Storage().Cmp(size) > 0:
+		case !hasFailed && pvc.Spec.Resources.Requests.Storage().Cmp(size) > 0:
 			others, last = append(others, fmt.Sprintf("%s (%s)", pvc.Name, pvc.Spec.Resources.Requests.Storage())), i
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(smaller)) {
 		texts = append(texts, fmt.Sprintf("These PVCs are smaller than spec.storage.size (%s): %s. %s", &size, strings.Join(smaller[why], ", "), why))
+	}
+	for _, why := range slices.Sorted(maps.Keys(reverted)) {
+		texts = append(texts, fmt.Sprintf("These PVCs still request more than spec.storage.size: %s. %s", strings.Join(reverted[why], ", "), why))
 	}
 	if len(others) > 0 {
 		texts = append(texts, fmt.Sprintf("These PVCs do not match spec.storage, which applies only to new PVCs: %s. %s", strings.Join(others, ", "), howToReplace(s, last)))
@@ -123,7 +130,8 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 		return "The API server rejected the expansion: " + conditions.Sentence(err)
 	}
 	if failure := ExpansionFailure(pvc); failure != nil {
-		return "The storage driver could not expand them: " + WithPeriod(failure.Message) + " If the size is too large, lower spec.storage.size."
+		return fmt.Sprintf("The storage driver could not expand them: %s If the request is too large, set spec.storage.size below it "+
+			"but above %s, because Kubernetes cannot cancel an expansion.", WithPeriod(failure.Message), pvc.Status.Capacity.Storage())
 	}
 	for _, c := range pvc.Status.Conditions {
 		// This condition's own message asks for a restart, even if the driver expands mounted volumes.

@@ -132,7 +132,7 @@ func (r seeder) deleteWrongSeedPVC(ctx context.Context, pod *corev1.Pod, founder
 	}
 	differs := pvc.Spec.Resources.Requests.Storage().Cmp(*wanted.Resources.Requests.Storage()) < 0 ||
 		wanted.StorageClassName != nil && !ptr.Equal(wanted.StorageClassName, pvc.Spec.StorageClassName)
-	if !diagnose.IsBlankPVC(pvc) && (s.HasFormed() || !differs) {
+	if !diagnose.IsBlankPVC(pvc) && (s.HasFormed() || !differs || diagnose.IsRestoredPVC(pvc)) {
 		return nil
 	}
 	action, err := r.Act.Begin(ctx)
