@@ -228,6 +228,7 @@ func TestCommandsWithOneNameInABucket(t *testing.T) {
 	second.logFile, second.metrics = second.logFile+".second", ""
 	both := []*command{h.command, &second}
 	for _, h.command = range both {
+		h.compresses = false // Each start switches this setting, and takeSnapshot expects the same from both commands.
 		h.restartCommand()
 		h.write()
 	}
