@@ -183,20 +183,29 @@ func TestComparisonIsRefused(t *testing.T) {
 
 // Whoever has the backup's identity can sign any size.
 func TestComparisonKeepsItsSizeLimit(t *testing.T) {
-	for size, want := range map[int64]string{maxCompared: "reads at most", math.MaxInt64: "reads at most", 512: "larger than its metadata says"} {
+	const uncompressed, compressed = 0, 1
+	for _, c := range []struct {
+		snapshot int
+		size     int64
+		want     string
+	}{
+		{compressed, maxCompared, "reads at most"},
+		{compressed, math.MaxInt64, "reads at most"},
+		{compressed, 512, "decompresses to more than the expected 512 bytes"},
+		{uncompressed, 512, "larger than its metadata says"},
+	} {
 		s := newShop(t)
-		s.take("/a")
-		name := s.take("/b")
+		name := []string{s.take("/a"), s.take("/b")}[c.snapshot]
 		data, _, err := store.ReadSmall(t.Context(), s.bucket, snapshot.MetaName(name))
 		must(t, err)
 		m, err := snapshot.DecodeMeta(data)
 		must(t, err)
-		m.PlainSize = size
+		m.PlainSize = c.size
 		data, err = m.Sign(s.key)
 		must(t, err)
 		_, err = s.bucket.Put(t.Context(), snapshot.MetaName(name), bytes.NewReader(data))
 		must(t, err)
-		s.send(asJSON, comparePath, url.Values{}, http.StatusBadGateway, want)
+		s.send(asJSON, comparePath, url.Values{}, http.StatusBadGateway, c.want)
 	}
 }
 
