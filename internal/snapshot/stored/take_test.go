@@ -271,7 +271,7 @@ func TestWithoutAQuorumTheFurthestMemberIsAskedFirst(t *testing.T) {
 func TestFileThatChangesAfterItsCheckIsNotStored(t *testing.T) {
 	database := make([]byte, 4096)
 	sum := sha256.Sum256(database)
-	content, file := append(database, sum[:]...), &localFile{path: filepath.Join(t.TempDir(), "snapshot")}
+	content, file := slices.Concat(database, sum[:]), &localFile{path: filepath.Join(t.TempDir(), "snapshot")}
 	must(t, file.check(bytes.NewReader(content)))
 	content[100]++
 	must(t, os.WriteFile(file.path, content, 0o600))
