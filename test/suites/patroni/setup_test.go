@@ -35,7 +35,7 @@ var (
 //go:embed testdata/patroni.yaml
 var patroniManifests string
 
-// fixture is a cluster with an Etcd, and two Patronis that use it.
+// fixture is a cluster with an Etcd, and two Patroni instances that use it.
 type fixture struct {
 	*realnode.Cluster
 	t     *testing.T
