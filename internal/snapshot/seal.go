@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -10,6 +9,8 @@ import (
 	"io"
 
 	"filippo.io/age"
+
+	"github.com/quorate/quorate/internal/base/stream"
 )
 
 // Sealed is what there is to say of a snapshot and its encrypted object: their sizes
@@ -28,22 +29,17 @@ func Seal(w io.Writer, r io.Reader, k *Key) (Sealed, error) {
 	plain := newTrailer()
 	summing := newAside(plain)
 	defer summing.Close()
-	check := endCheck(func() error {
+	verified := stream.CheckAtEnd(io.TeeReader(r, summing), func() error {
 		summing.Close()
 		return plain.check()
 	})
-	sealed, err := Pack(w, io.MultiReader(io.TeeReader(r, summing), check), k, 0)
+	sealed, err := Pack(w, verified, k, 0)
 	if err != nil {
 		return Sealed{}, err
 	}
 	sealed.PlainSize, sealed.PlainSum = plain.size, plain.whole()
 	return sealed, nil
 }
-
-// endCheck is an empty reader that ends with the function's error, if there is one.
-type endCheck func() error
-
-func (check endCheck) Read([]byte) (int, error) { return 0, cmp.Or(check(), io.EOF) }
 
 // Pack is Seal for a snapshot whose checksum the caller has verified, and returns only Size and Sum. To have the snapshot
 // compressed, pass its size as sizeToCompress.

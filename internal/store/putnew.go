@@ -1,11 +1,12 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/quorate/quorate/internal/base/stream"
 )
 
 // conditionalPutter is not a part of Store, because that interface is released.
@@ -23,7 +24,7 @@ func PutNew(ctx context.Context, s Store, name string, r io.Reader) (Info, error
 	if conditional, ok := s.(conditionalPutter); ok {
 		put = conditional.putIfAbsent
 	}
-	info, err := put(ctx, name, CheckAtEnd(r, func() error { return CheckAbsent(ctx, s, name) }))
+	info, err := put(ctx, name, stream.CheckAtEnd(r, func() error { return CheckAbsent(ctx, s, name) }))
 	if errors.Is(err, errCondition) || errors.Is(err, ErrChanged) || errors.Is(err, ErrImmutable) {
 		return Info{}, fmt.Errorf("object %s %w", name, ErrExists)
 	}
@@ -42,13 +43,3 @@ func CheckAbsent(ctx context.Context, s Store, names ...string) error {
 	}
 	return nil
 }
-
-// CheckAtEnd returns a reader that fails at the end of r if check does. That is the last moment at which an upload can be abandoned.
-func CheckAtEnd(r io.Reader, check func() error) io.Reader {
-	return io.MultiReader(r, checkingReader(check))
-}
-
-// checkingReader is an empty reader that fails if its function does.
-type checkingReader func() error
-
-func (check checkingReader) Read([]byte) (int, error) { return 0, cmp.Or(check(), io.EOF) }

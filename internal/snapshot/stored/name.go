@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/stream"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -59,7 +60,7 @@ func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, file *localFil
 		checkUndescribed := func() error {
 			return store.CheckAbsent(ctx, t.Store, snapshot.MetaName(name), snapshot.PartsName(name))
 		}
-		info, err := store.PutNew(ctx, t.Store, name, store.CheckAtEnd(r, checkUndescribed))
+		info, err := store.PutNew(ctx, t.Store, name, stream.CheckAtEnd(r, checkUndescribed))
 		if err == nil { // A store may spell the version differently in its response to an upload.
 			uploaded, err = t.Store.Stat(ctx, name)
 		}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/stream"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
@@ -136,7 +137,7 @@ func (t Taking) StoreFile(ctx context.Context, meta snapshot.Meta, path string) 
 		return t.storeUnderFreeName(ctx, meta, file, nil)
 	}
 	replace := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
-		return t.Store.Put(ctx, name, store.CheckAtEnd(r, func() error { return t.MayReplace(ctx) }))
+		return t.Store.Put(ctx, name, stream.CheckAtEnd(r, func() error { return t.MayReplace(ctx) }))
 	}
 	meta, err := t.transferFile(ctx, replace, meta, file, nil)
 	if err != nil {
@@ -173,6 +174,7 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 	}()
 	key := t.Key
 	if t.Origin != "" {
+		// A store that refuses the upload does not wait for the inspection, and the earlier object must not be used without one.
 		if err := inspection.Wait(); err != nil {
 			return meta, err
 		}
@@ -180,7 +182,7 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 	}
 	var rejected error
 	putInspected := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
-		return put(ctx, name, store.CheckAtEnd(r, func() error {
+		return put(ctx, name, stream.CheckAtEnd(r, func() error {
 			rejected = inspection.Wait()
 			return rejected
 		}))

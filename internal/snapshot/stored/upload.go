@@ -11,6 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/stream"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -23,7 +24,7 @@ type localFile struct {
 	path string
 	size int64
 	sum  string
-	// quickSum covers the same bytes as sum, and is twenty times cheaper. It shows whether the disk, the compression and the store
+	// quickSum covers the same bytes as sum, and is much cheaper. It shows whether the disk, the compression and the store
 	// have kept them. It would not stop a forger, but every restore checks sum, which is signed.
 	quickSum uint64
 }
@@ -50,6 +51,8 @@ func (f *localFile) read(ctx context.Context, step string, use func(io.Reader) e
 	return use(progress.Reader(ctx, step, info.Size(), file))
 }
 
+// inspect spares a Worker its own pass of SHA-256. Inspector cannot require that method, because the interface is released.
+// Any other inspector may return an earlier result, which has to be of this file.
 func (f *localFile) inspect(ctx context.Context, inspector Inspector) (snapshot.Inspection, error) {
 	if worker, ok := inspector.(*snapshot.Worker); ok {
 		return worker.InspectVerified(ctx, f.path)
@@ -62,28 +65,10 @@ func (f *localFile) inspect(ctx context.Context, inspector Inspector) (snapshot.
 }
 
 func (f *localFile) upload(ctx context.Context, to Putter, key *snapshot.Key, meta snapshot.Meta) (sealed snapshot.Sealed, err error) {
-	var sizeToCompress int64
-	if meta.Compressed {
-		sizeToCompress = f.size
-	}
 	var info store.Info
 	err = f.read(ctx, "uploading the snapshot", func(plain io.Reader) (err error) {
-		// A store that deletes nothing would keep a damaged object, so the upload must not be completed.
-		quick := xxhash.New()
-		plain = store.CheckAtEnd(io.TeeReader(plain, quick), func() error {
-			if quick.Sum64() != f.quickSum {
-				return fmt.Errorf("%w: its temporary file has changed; check the disk", snapshot.ErrWorker)
-			}
-			return nil
-		})
-		sealed, info, err = putSealed(ctx, to, meta.Name, io.NopCloser(plain), func(w io.Writer) (snapshot.Sealed, error) {
-			ahead := bufio.NewWriterSize(w, int(min(f.size, packAhead)))
-			sealed, err := snapshot.Pack(ahead, plain, key, sizeToCompress)
-			if err != nil {
-				return sealed, err
-			}
-			return sealed, ahead.Flush()
-		})
+		pack := func(w io.Writer) (snapshot.Sealed, error) { return f.pack(w, plain, key, meta.Compressed) }
+		sealed, info, err = putSealed(ctx, to, meta.Name, io.NopCloser(plain), pack)
 		return err
 	})
 	if err == nil && info.Size != sealed.Size {
@@ -91,6 +76,28 @@ func (f *localFile) upload(ctx context.Context, to Putter, key *snapshot.Key, me
 	}
 	sealed.PlainSize, sealed.PlainSum = f.size, f.sum
 	return sealed, err
+}
+
+// pack writes the object. It fails before the object's end if the file has changed, because a store that deletes nothing
+// would keep a damaged object.
+func (f *localFile) pack(w io.Writer, plain io.Reader, key *snapshot.Key, compress bool) (snapshot.Sealed, error) {
+	var sizeToCompress int64
+	if compress {
+		sizeToCompress = f.size
+	}
+	quick := xxhash.New()
+	unchanged := stream.CheckAtEnd(io.TeeReader(plain, quick), func() error {
+		if quick.Sum64() != f.quickSum {
+			return fmt.Errorf("%w: its temporary file has changed; check the disk", snapshot.ErrWorker)
+		}
+		return nil
+	})
+	ahead := bufio.NewWriterSize(w, int(min(f.size, packAhead)))
+	sealed, err := snapshot.Pack(ahead, unchanged, key, sizeToCompress)
+	if err != nil {
+		return sealed, err
+	}
+	return sealed, ahead.Flush()
 }
 
 // compare downloads, decrypts and decompresses a snapshot, and fails unless that gives the bytes that check has verified.

@@ -36,7 +36,8 @@ func Compact(ctx context.Context, path string, piece int64, committed func(took 
 		}
 		err = errors.Join(err, context.Cause(ctx))
 	}
-	if db.NoFreelistSync = false; err == nil {
+	db.NoFreelistSync = false
+	if err == nil {
 		err = db.Update(func(tx *bolt.Tx) error {
 			meta := tx.Bucket(metaBucket)
 			return meta.Put(finishedName, bytes.Clone(meta.Get(scheduledName)))

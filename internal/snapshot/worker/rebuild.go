@@ -196,10 +196,12 @@ func (e *editor) begin(bucket []byte) (err error) {
 	if e.tx != nil {
 		return nil
 	}
-	if e.tx, err = e.db.Begin(true); err != nil {
+	e.tx, err = e.db.Begin(true)
+	if err != nil {
 		return editError(err)
 	}
-	if e.bucket, err = e.tx.CreateBucketIfNotExists(bucket); err != nil {
+	e.bucket, err = e.tx.CreateBucketIfNotExists(bucket)
+	if err != nil {
 		return editError(err)
 	}
 	e.bucket.FillPercent = 1 // Entries come in order, so no page needs room for later ones.
@@ -214,7 +216,8 @@ func (e *editor) put(bucket, key, value []byte) error {
 	if err := e.bucket.Put(key, e.arena[len(e.arena)-len(value):]); err != nil {
 		return editError(err)
 	}
-	if e.pending += entryCost + len(value); e.pending < batchSize {
+	e.pending += entryCost + len(value)
+	if e.pending < batchSize {
 		return nil
 	}
 	return e.commit()

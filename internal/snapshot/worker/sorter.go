@@ -73,7 +73,8 @@ func (s *sorter) eachInMemory(use func([]byte) error) error {
 
 func (s *sorter) spill() (err error) {
 	if s.spilled == nil {
-		if s.spilled, err = newRuns(s.dir); err != nil {
+		s.spilled, err = newRuns(s.dir)
+		if err != nil {
 			return err
 		}
 	}
@@ -103,7 +104,8 @@ func (s *sorter) each(use func([]byte) error) error {
 func (s *sorter) mergeRound(width int) (err error) {
 	from := s.spilled
 	defer from.close()
-	if s.spilled, err = newRuns(s.dir); err != nil {
+	s.spilled, err = newRuns(s.dir)
+	if err != nil {
 		return err
 	}
 	for group := range slices.Chunk(from.sections, width) {
