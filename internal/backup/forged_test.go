@@ -2,7 +2,11 @@ package backup
 
 import (
 	"bytes"
+	"context"
+	"io"
+	"iter"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -84,6 +88,27 @@ func (f *forger) forge(t *testing.T) (name string, data []byte) {
 	return name, data
 }
 
+// metadataInMemory is a store that has only metadata, by the snapshots' names. Files would be too slow for so many forgeries.
+type metadataInMemory struct {
+	store.Store
+	metas map[string][]byte
+}
+
+func (s metadataInMemory) List(context.Context, string) iter.Seq2[store.Info, error] {
+	return func(yield func(store.Info, error) bool) {
+		for _, name := range slices.Sorted(maps.Keys(s.metas)) {
+			if !yield(store.Info{Name: snapshot.MetaName(name), Size: int64(len(s.metas[name]))}, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (s metadataInMemory) Get(_ context.Context, object string) (io.ReadCloser, store.Info, error) {
+	name, _ := snapshot.OfMeta(object)
+	return io.NopCloser(bytes.NewReader(s.metas[name])), store.Info{Name: object}, nil
+}
+
 // Whatever somebody without the key writes beside snapshots: none of it is listed, and no good
 // snapshot is removed for it.
 func TestForgedMetadata(t *testing.T) {
@@ -95,9 +120,8 @@ func TestForgedMetadata(t *testing.T) {
 	f := &forger{Rand: rand.New(rand.NewPCG(seed, 0)), good: map[string][]byte{}, key: sample.Key("forger")}
 	of := changes.Owner{Namespace: "default", Cluster: "quay", TalosClusterID: "id"}
 	known := snapshot.Known{Signed: true, Unsigned: map[string]snapshot.Remembered{}}
-	reader := stored.Reader{Key: sample.Key("quay"), Known: known, Owns: of.Manages}
+	reader := stored.Reader{Key: sample.Key("quay"), Known: known, Owns: of.Manages, MaxWeight: math.MaxInt64}
 	var objects []store.Info
-	good := map[string]stored.Description{}
 	for hour := range hours {
 		at := start.Add(time.Duration(hour-hours) * time.Hour)
 		m := snapshot.Meta{
@@ -113,19 +137,24 @@ func TestForgedMetadata(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.good[m.Name], f.names, good[m.Name] = data, append(f.names, m.Name), reader.Judge(data, m.Name, true)
+		f.good[m.Name], f.names = data, append(f.names, m.Name)
 		objects = append(objects, store.Info{Name: m.Name, Size: m.Size, Modified: at})
 	}
 	for range forgeries / 100 {
-		all, metas, forged := slices.Clone(objects), maps.Clone(good), map[string]string{}
+		all, metas, forged := slices.Clone(objects), maps.Clone(f.good), map[string]string{}
 		for range 100 {
 			name, data := f.forge(t)
 			if _, ok := metas[name]; !ok {
 				all = append(all, store.Info{Name: name, Size: 5000, Modified: start.Add(-1000 * time.Hour)})
 			}
-			metas[name], forged[name] = reader.Judge(data, name, true), string(data)
+			metas[name], forged[name] = data, string(data)
 		}
-		c := arrange(all, metas, true)
+		reader.Store = metadataInMemory{metas: metas}
+		found, err := reader.Read(t.Context())
+		if err != nil || len(found.Descriptions) != len(metas) {
+			t.Fatalf("seed %d: %d of %d snapshots are described: %v", seed, len(found.Descriptions), len(metas), err)
+		}
+		c := arrange(all, found.Descriptions, true)
 		for _, e := range c.Taken {
 			if text, ok := forged[e.Name]; ok {
 				t.Fatalf("seed %d: %s is listed with\n%s", seed, e.Name, text)

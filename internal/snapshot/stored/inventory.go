@@ -214,7 +214,7 @@ func (r Reader) describe(ctx context.Context, objects []store.Info, meter io.Wri
 		d, isKnown := r.withoutReading(object)
 		if !isKnown {
 			name, _ := snapshot.OfMeta(object.Name)
-			d = r.Judge(contents[i], name, false)
+			d = r.judge(contents[i], name)
 			_, _ = meter.Write(contents[i]) // Neither writer fails.
 		}
 		d.Object = object
@@ -249,8 +249,8 @@ func (r Reader) withoutReading(object store.Info) (Description, bool) {
 	return cached, object.Version != "" && cached.Object.Version == object.Version
 }
 
-// Judge decides about the metadata of the named snapshot. signedBefore says that the key has signed an older one.
-func (r Reader) Judge(data []byte, name string, signedBefore bool) Description {
+// judge decides about the metadata of the named snapshot alone. doubtLateUnsigned then considers the older snapshots.
+func (r Reader) judge(data []byte, name string) Description {
 	weight := dial.Weight(data)
 	if weight > maxMeta {
 		return Description{Doubt: errLarge}
@@ -266,7 +266,7 @@ func (r Reader) Judge(data []byte, name string, signedBefore bool) Description {
 	case m.Name != name:
 		err = errOther
 	case r.Key != nil:
-		err = r.Key.Vouch(m, data, name, r.Known, signedBefore)
+		err = r.Key.Vouch(m, data, name, r.Known, false)
 	}
 	switch {
 	case err != nil && m.IsImported(): // Only its signature ties an import to a cluster.
