@@ -38,7 +38,7 @@ func Discover(ctx context.Context, s store.Store, keys Keys) (map[string]*Cluste
 		if m.TalosClusterID != keys.ClusterID {
 			continue
 		}
-		name := m.Namespace + "/" + m.Cluster
+		name := EtcdOf(m)
 		if clusters[name] == nil {
 			owner := changes.Owner{Namespace: m.Namespace, Cluster: m.Cluster, TalosClusterID: keys.ClusterID}
 			clusters[name] = &Cluster{Repository: Open(s, keys.Key, owner)}

@@ -211,9 +211,7 @@ func (r Rebuild) chosenExtent(p changes.Point) (at time.Time, revision int64) {
 				continue
 			}
 			revision = max(revision, s.Revision)
-			if s.Time.After(at) {
-				at = s.Time
-			}
+			at = Later(at, s.Time)
 		}
 	}
 	return at, revision
