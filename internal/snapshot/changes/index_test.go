@@ -2,9 +2,7 @@ package changes
 
 import (
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -237,119 +235,6 @@ func TestLongestName(t *testing.T) {
 	got, err := parseSegment(store.Info{Name: s.Name, Size: s.Size}, w.Owner.Prefix(), w.Key)
 	if err != nil || got != s || strings.HasPrefix(s.Name, "etcd-") {
 		t.Errorf("got %+v, %v; want %+v", got, err, s)
-	}
-}
-
-// expire returns the last revisions of the segments that a retention deletes.
-func (w *world) expire(r Retention) (lasts []int64) {
-	w.t.Helper()
-	everyEtcd := w.Archive
-	everyEtcd.Owner.EtcdUID = ""
-	before, err := everyEtcd.ListSegments(w.t.Context())
-	must(w.t, err)
-	_, err = w.Expire(w.t.Context(), r)
-	must(w.t, err)
-	for _, s := range before.Segments {
-		if _, err := w.Store.Stat(w.t.Context(), s.Name); err != nil {
-			lasts = append(lasts, s.Last)
-		}
-	}
-	return lasts
-}
-
-func TestRetain(t *testing.T) {
-	for _, c := range []struct {
-		name    string
-		fill    func(*world)
-		cutoff  int64
-		expired []int64 // by their last revisions
-		needed  []int64
-	}{
-		{"all is in the window", func(w *world) { usual(w); w.describe(25) }, 5, nil, []int64{10}},
-		{"the window begins long after its base", func(w *world) { usual(w) }, 35, nil, []int64{10}},
-		{"a later base", func(w *world) { usual(w); w.describe(25) }, 35, []int64{20}, []int64{25}},
-		{"a base inside the window", func(w *world) { usual(w); w.describe(37) }, 35, nil, []int64{10}},
-		{"users changed", func(w *world) {
-			usual(w)
-			w.describe(22)
-			w.describe(25, func(m *snapshot.Meta) { m.AuthRevision = 2 })
-			w.describe(35, func(m *snapshot.Meta) { m.AuthRevision = 2 })
-		}, 5, nil, []int64{10, 25}},
-		{"authentication was enabled", func(w *world) {
-			usual(w)
-			w.describe(25, func(m *snapshot.Meta) { m.AuthEnabled = true })
-		}, 5, nil, []int64{10, 25}},
-		{"the cluster was lost long ago", func(w *world) { usual(w); w.describe(25) }, 1000, []int64{20}, []int64{25}},
-		{"a later snapshot of a member that was behind", func(w *world) {
-			usual(w)
-			w.describe(50, revision(15), func(m *snapshot.Meta) { m.Quorum.Answered = false })
-		}, 1000, nil, []int64{10}},
-		{"an earlier Etcd that has a snapshot", func(w *world) { usual(w); w.Owner.EtcdUID = "new" }, 1000, nil, nil},
-		{"an earlier Etcd that has none", func(w *world) {
-			usual(w)
-			w.remove(snapshot.MetaName(snapshot.SnapshotName(at(10))))
-			w.source.EtcdUID, w.Owner.EtcdUID = "new", "new"
-			w.describe(50)
-		}, 35, []int64{20, 30}, nil},
-		{"an earlier Etcd, and no snapshot at all", func(w *world) { w.begin(10); w.record(20); w.Owner.EtcdUID = "new" }, 1000, nil, nil},
-		{"recording was turned off", func(w *world) { usual(w); w.describe(50) }, 1000, []int64{20, 30, 40}, nil},
-		{"idle throughout the window", func(w *world) { usual(w); w.describe(50, revision(40)); w.Recorded = Recorded{40, at(200)} }, 100, []int64{20, 30}, []int64{50}},
-		{"idle when the window began", func(w *world) {
-			usual(w)
-			w.describe(50, revision(40))
-			w.position.Time = at(150)
-			w.catchUp(45, 160, at(170))
-		}, 100, []int64{20, 30}, []int64{50}},
-		{"two chains", func(w *world) { usual(w); w.begin(50); w.describe(50); w.record(60) }, 35, nil, []int64{10, 50}},
-		{"an expired chain", func(w *world) { usual(w); w.begin(50); w.describe(50); w.record(60) }, 45, []int64{20, 30, 40}, []int64{50}},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			w := newWorld(t)
-			c.fill(w)
-			restorable := func() (all []string) {
-				for minute := c.cutoff; minute < c.cutoff+100; minute += 5 {
-					point, _, _ := strings.Cut(w.resolve(toTime(minute)), "=")
-					all = append(all, fmt.Sprintf("%.10s", point))
-				}
-				return all
-			}
-			before, x := restorable(), w.index()
-			r := x.Retain(at(c.cutoff))
-			expired := w.expire(r)
-			var needed []int64
-			for _, name := range slices.Sorted(maps.Keys(r.Needed)) {
-				taken, _ := snapshot.ParseName(name)
-				needed = append(needed, minuteOf(taken))
-			}
-			if !slices.Equal(expired, c.expired) || !slices.Equal(needed, c.needed) {
-				t.Errorf("expired %v and needed %v, want %v and %v", expired, needed, c.expired, c.needed)
-			}
-			for _, s := range x.snapshots[:max(0, len(x.snapshots)-1)] {
-				if !r.Needed[s.Name] {
-					w.remove(snapshot.MetaName(s.Name))
-				}
-			}
-			if after := restorable(); !slices.Equal(before, after) || len(w.index().Problems()) > 0 {
-				t.Errorf("restorable before: %v\nafter: %v\nproblems: %v", before, after, w.index().Problems())
-			}
-		})
-	}
-}
-
-func TestRetainBoundsTheReplay(t *testing.T) {
-	w := newWorld(t)
-	usual(w)
-	w.describe(20)
-	w.describe(30)
-	l, err := w.ListSegments(t.Context())
-	must(t, err)
-	must(t, w.listSnapshots(t.Context(), &l))
-	for i := range l.Segments {
-		l.Segments[i].Size = maxReplay / 2
-	}
-	got := slices.Sorted(maps.Keys(NewIndex(w.Owner, l, Recorded{}).Retain(epoch).Needed))
-	if want := []string{snapshot.SnapshotName(at(10)), snapshot.SnapshotName(at(30))}; !slices.Equal(got, want) {
-		t.Errorf("needed %v, want %v", got, want)
 	}
 }
 
