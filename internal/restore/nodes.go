@@ -103,17 +103,20 @@ func Describe(ctx context.Context, api Describer, n *Node) error {
 		return err
 	}
 	n.NodeName = cmp.Or(name, n.NodeName)
-	if n.BootID, err = api.BootID(ctx); err != nil {
+	n.BootID, err = api.BootID(ctx)
+	if err != nil {
 		return err
 	}
 	if _, err := api.HasEtcdData(ctx); err != nil {
 		return err
 	}
-	if n.Volumes, err = api.Volumes(ctx); err != nil {
+	n.Volumes, err = api.Volumes(ctx)
+	if err != nil {
 		return err
 	}
 	if f, ok := api.(Finder); ok {
-		if n.JoinsAt, err = f.JoinsAt(ctx); len(n.JoinsAt) > 0 {
+		n.JoinsAt, err = f.JoinsAt(ctx)
+		if len(n.JoinsAt) > 0 {
 			n.EndpointPort, err = f.EndpointPort(ctx)
 		}
 	}

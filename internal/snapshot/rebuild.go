@@ -108,7 +108,8 @@ func Entries(r io.Reader, size int64) iter.Seq2[Entry, error] {
 			if err == io.EOF { //nolint:errorlint // A wrapped one means that the transfer was cut off.
 				return
 			}
-			if e.Kind = EntryKind(kind); err != nil || !e.read(in, min(size, maxEntry)) {
+			e.Kind = EntryKind(kind)
+			if err != nil || !e.read(in, min(size, maxEntry)) {
 				if err = source.err; err == nil {
 					err = fmt.Errorf("%w: an entry is malformed", ErrDamaged)
 				}

@@ -110,7 +110,8 @@ func (r *recordReader) take(kind FrameKind, data []byte) bool {
 	case FrameRevisions:
 		r.err = r.setHeld(data)
 	case FramePiece:
-		if r.pieces = append(r.pieces, data...); int64(len(r.pieces)) > r.limit {
+		r.pieces = append(r.pieces, data...)
+		if int64(len(r.pieces)) > r.limit {
 			r.err = errGarbled
 		}
 	case FrameRecord:
@@ -118,7 +119,8 @@ func (r *recordReader) take(kind FrameKind, data []byte) bool {
 			data, r.pieces = append(r.pieces, data...), nil
 		}
 		var record Record
-		if record, r.err = DecodeRecord(data); r.err == nil {
+		record, r.err = DecodeRecord(data)
+		if r.err == nil {
 			r.stopped = !r.yield(record, nil)
 		}
 	}
@@ -167,7 +169,8 @@ func DecodeRecord(data []byte) (r Record, _ error) {
 		}
 		*field, data = int64(value), data[n:]
 	}
-	if r.Deleted = deleted != 0; len(data) > 0 {
+	r.Deleted = deleted != 0
+	if len(data) > 0 {
 		r.Value = data
 	}
 	return r, nil

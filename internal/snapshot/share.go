@@ -75,7 +75,8 @@ func WithShare(ctx context.Context, pool *Pool, namespace string) (_ context.Con
 		defer sharing.Unlock()
 		cancel(nil)
 		close(s.ended)
-		if s.usage.shares = slices.DeleteFunc(s.usage.shares, func(other *share) bool { return other == s }); len(s.usage.shares) == 0 {
+		s.usage.shares = slices.DeleteFunc(s.usage.shares, func(other *share) bool { return other == s })
+		if len(s.usage.shares) == 0 {
 			delete(pool.namespaces, namespace)
 		}
 	}

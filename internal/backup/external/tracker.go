@@ -117,7 +117,8 @@ func (s tracked) after(all []response, known history, newID string, now time.Tim
 	s.strangers = nil
 	for _, r := range all {
 		if r.err == nil {
-			if r.err = belongs(r.Progress); r.err != nil && r.isInSpec {
+			r.err = belongs(r.Progress)
+			if r.err != nil && r.isInSpec {
 				s.strangers = append(s.strangers, r.url)
 			}
 		}

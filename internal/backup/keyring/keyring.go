@@ -18,10 +18,12 @@ import (
 // reader gets by its name. It fails with talos.ErrBundle.
 func OfCluster(ctx context.Context, live client.Reader, cluster *v1alpha1.TalosCluster) (backup.Keys, error) {
 	return controlplane.ReadBundle(ctx, live, cluster, func(bundle []byte) (k backup.Keys, err error) {
-		if k.Key, err = snapshot.DeriveKey(bundle); err != nil {
+		k.Key, err = snapshot.DeriveKey(bundle)
+		if err != nil {
 			return k, err
 		}
-		if k.Authorities, err = snapshot.Authorities(bundle); err != nil {
+		k.Authorities, err = snapshot.Authorities(bundle)
+		if err != nil {
 			return k, err
 		}
 		k.ClusterID, err = snapshot.ClusterID(bundle)

@@ -22,7 +22,8 @@ func TestRecordedChanges(t *testing.T) {
 		}
 		sample.Put(t, r.Store, r.Key, base)
 		recorded.After(t, r.Store, r.Key, base, "a", "b", "c")
-		if r.ClusterID, r.Target = "prod", target; target != nil {
+		r.ClusterID, r.Target = "prod", target
+		if target != nil {
 			r.Snapshot = ""
 		}
 		plan, err := r.Prepare(t.Context())

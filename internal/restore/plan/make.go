@@ -106,10 +106,12 @@ func (f *facts) missing(check string, err error) {
 }
 
 func (f *facts) readChoice(ctx context.Context, kube client.Reader) (err error) {
-	if f.cluster, err = pickCluster(ctx, kube, f.request.Namespace, f.request.Cluster); err != nil {
+	f.cluster, err = pickCluster(ctx, kube, f.request.Namespace, f.request.Cluster)
+	if err != nil {
 		return err
 	}
-	if f.backup, err = pickBackup(ctx, kube, f.cluster, f.request.Backup); err != nil || f.request.Target != nil {
+	f.backup, err = pickBackup(ctx, kube, f.cluster, f.request.Backup)
+	if err != nil || f.request.Target != nil {
 		return err
 	}
 	f.snapshot, err = pickSnapshot(f.backup, f.request.Snapshot)

@@ -57,7 +57,8 @@ func (b *beyond) fillStore(t *testing.T) {
 			continue
 		}
 		meta, signer := b.meta, key
-		if meta.Name = name; slices.Contains(b.changed, name) {
+		meta.Name = name
+		if slices.Contains(b.changed, name) {
 			signer = sample.Key("another")
 		}
 		data, err := meta.Sign(signer)

@@ -136,7 +136,8 @@ func newFacts(r Request) *Facts {
 	p := &f.prospect
 	p.Snapshot, p.Quorate, p.AllowUnproved, p.AllowUnconditional = r.Snapshot, r.Version, r.AllowUnsigned, r.AllowUnconditional
 	p.Listed = true // Until the store has been read, only a plan goes by the backup's status.
-	if p.WithoutKubernetes = f.isOffline(); p.WithoutKubernetes {
+	p.WithoutKubernetes = f.isOffline()
+	if p.WithoutKubernetes {
 		return f
 	}
 	b, at := r.Backup, r.Backup.Spec.ObjectStore
@@ -241,7 +242,8 @@ func (f *Facts) readMeta(ctx context.Context, s Sources) error {
 	case err != nil:
 		return err
 	}
-	if f.Meta = meta; meta.InParts && f.Point == nil {
+	f.Meta = meta
+	if meta.InParts && f.Point == nil {
 		f.Point, f.Archive = new(changes.PointOf(meta)), s.repositoryOf(f.Backup).Archive
 	}
 	p.Listed, p.Then, p.KeyThen, p.TakenBy = true, authoritiesOf(meta.Authorities), meta.KeyFingerprint, meta.Quorate

@@ -43,7 +43,8 @@ func TestLatestIsRefusedOnlyIfItMayUndoARestore(t *testing.T) {
 		"it is of an earlier one so called": {operation("rewind", -time.Minute), 0, true},
 	} {
 		f := &Facts{Request: request}
-		if f.Operation = c.operation; c.revision > 0 {
+		f.Operation = c.operation
+		if c.revision > 0 {
 			f.Nodes = []Node{{Etcd: restore.Probe{MemberID: 1, Revision: c.revision}}}
 		}
 		if err := f.resolveTarget(t.Context(), s); err != nil {

@@ -110,7 +110,8 @@ func (p *Preparation) build(ctx context.Context) (err error) {
 // removeDownload removes the snapshot as it was before its revision was raised.
 func (p *Preparation) removeDownload() error {
 	built := p.built
-	if p.built = (changes.File{}); built.Erase != nil {
+	p.built = changes.File{}
+	if built.Erase != nil {
 		return built.Erase()
 	}
 	return os.Remove(p.downloadPath())

@@ -157,7 +157,8 @@ func TestStoreFailsDuringTheWriteStop(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := newPlay()
 				p.prepare = func(w *world, m *restore.Marker) {
-					if m.Pinned.Undo = c.undo; c.noQuorum {
+					m.Pinned.Undo = c.undo
+					if c.noQuorum {
 						w.wiped(w.node("cp-b"))
 						w.wiped(w.node("cp-c"))
 						w.node("cp-b").data, w.node("cp-c").data = nil, nil

@@ -94,7 +94,8 @@ func keepKeys(f *restore.Folder, a Access) error {
 }
 
 func keptKeys(f *restore.Folder) (a Access, err error) {
-	if a.Bundle, err = f.Key(keyBundle); err != nil {
+	a.Bundle, err = f.Key(keyBundle)
+	if err != nil {
 		return a, err
 	}
 	settings, err := f.Key(keyStore)

@@ -84,7 +84,8 @@ func (n node) Reset(context.Context, []string) error {
 func (n node) Probe(context.Context, string) (p restore.Probe, err error) {
 	n.w.mu.Lock()
 	defer n.w.mu.Unlock()
-	if p.Revision = n.w.revision; p.Revision == 0 {
+	p.Revision = n.w.revision
+	if p.Revision == 0 {
 		err = errNoAnswer
 	}
 	return p, err

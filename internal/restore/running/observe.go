@@ -49,7 +49,8 @@ func ReadNode(ctx context.Context, nodes restore.Nodes, address string) (seen re
 	if err != nil {
 		return restoring.Seen{Mute: err.Error()}
 	}
-	if seen.Data, err = client.HasEtcdData(ctx); err != nil {
+	seen.Data, err = client.HasEtcdData(ctx)
+	if err != nil {
 		seen.Unread = err.Error()
 	}
 	return seen

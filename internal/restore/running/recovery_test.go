@@ -38,7 +38,8 @@ func TestAddControlPlanes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p.result, err = job.Run(context.Background()); err != nil {
+		p.result, err = job.Run(context.Background())
+		if err != nil {
 			t.Error(err)
 		}
 		p.workers = 0

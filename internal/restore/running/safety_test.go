@@ -173,7 +173,8 @@ func TestFailedFinalSnapshotStartsAgain(t *testing.T) {
 				}
 				safety.during = func() error {
 					for _, n := range p.w.nodes {
-						if n.shut = false; !n.wipeAt.IsZero() {
+						n.shut = false
+						if !n.wipeAt.IsZero() {
 							t.Errorf("the wipe of %s was requested before the final snapshot", n.name)
 						}
 					}

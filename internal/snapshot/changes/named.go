@@ -109,7 +109,8 @@ var merging sync.Map
 // read that snapshot back, so the caller may then delete the parts. A key without further recipients gets the record's.
 func (a Archive) Merge(ctx context.Context, r Parts, now func() time.Time) (_ snapshot.Meta, err error) {
 	if len(a.Key.OtherRecipients()) == 0 {
-		if a.Key, err = a.Key.WithRecipients(r.Recipients...); err != nil {
+		a.Key, err = a.Key.WithRecipients(r.Recipients...)
+		if err != nil {
 			return snapshot.Meta{}, err
 		}
 	}

@@ -131,7 +131,8 @@ func (a Archive) WriteParts(ctx context.Context, r Parts) (_ Parts, err error) {
 	if _, err := a.point(r); err != nil {
 		return Parts{}, err
 	}
-	if r.Time, err = stored.FreeSecond(ctx, a.Store, latest(r.Time, r.Base.Time).UTC().Truncate(time.Second), time.Second); err != nil {
+	r.Time, err = stored.FreeSecond(ctx, a.Store, latest(r.Time, r.Base.Time).UTC().Truncate(time.Second), time.Second)
+	if err != nil {
 		return Parts{}, err
 	}
 	r.Schema, r.Name, r.Recipients, r.Signature = partsSchema, snapshot.SnapshotName(r.Time), a.Key.OtherRecipients(), ""

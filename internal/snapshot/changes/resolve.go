@@ -218,7 +218,8 @@ func (f search) atRevision(revision int64) (Point, error) {
 	// Older versions did not note where a history begins. The next snapshot is the most likely to have the revision.
 	for _, s := range f.snapshots {
 		if f.accepts(s) && s.OldestRevision == 0 && revision < s.revision {
-			if sources[s.source] = true; p.Revision == 0 || s.revision < p.Base.Revision {
+			sources[s.source] = true
+			if p.Revision == 0 || s.revision < p.Base.Revision {
 				p = Point{Base: *s.Meta, Revision: revision}
 			}
 		}

@@ -73,7 +73,8 @@ func newCursor[T any](list List[T], keyOf func(T) string) (*cursor[T], func()) {
 
 func (c *cursor[T]) advance() error {
 	item, err, more := c.next()
-	if c.done = !more; c.done {
+	c.done = !more
+	if c.done {
 		return nil
 	}
 	if err != nil {

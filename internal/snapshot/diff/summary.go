@@ -128,7 +128,8 @@ func (s *Summarizer) Add(c Change) {
 	case Added:
 		one.Added = 1
 	}
-	if s.total = s.total.plus(one); s.groups == nil {
+	s.total = s.total.plus(one)
+	if s.groups == nil {
 		s.groups = tally[Counts]{}
 	}
 	s.groups.add(groupOf(c.Key, s.Prefix), one)

@@ -127,7 +127,8 @@ func fieldsOf(t reflect.Type) map[protowire.Number]reflect.StructField {
 		_, tag, _ := strings.Cut(field.Tag.Get("protobuf"), ",")
 		tag, _, _ = strings.Cut(tag, ",")
 		if number, err := strconv.ParseInt(tag, 10, 32); err == nil {
-			if field.Name, _, _ = strings.Cut(field.Tag.Get("json"), ","); field.Name != "" {
+			field.Name, _, _ = strings.Cut(field.Tag.Get("json"), ",")
+			if field.Name != "" {
 				field.Name += "."
 			}
 			fields[protowire.Number(number)] = field

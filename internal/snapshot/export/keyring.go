@@ -113,7 +113,8 @@ func (r *Keyring) add(provider, name, encoded string) error {
 	case provider == "aescbc":
 		k.transformer = aestransformer.NewCBCTransformer(block)
 	default:
-		if k.transformer, err = aestransformer.NewGCMTransformer(block); err != nil {
+		k.transformer, err = aestransformer.NewGCMTransformer(block)
+		if err != nil {
 			return fmt.Errorf("use aesgcm key %q: %w", name, err)
 		}
 	}

@@ -79,7 +79,8 @@ func (l *Limit) release(namespace string, amount int64) {
 		return
 	}
 	l.used -= amount
-	if l.namespaces[namespace] -= amount; l.namespaces[namespace] == 0 {
+	l.namespaces[namespace] -= amount
+	if l.namespaces[namespace] == 0 {
 		delete(l.namespaces, namespace)
 	}
 }

@@ -47,7 +47,8 @@ func (r *Recorder) follow(ctx context.Context) {
 			r.config.OnReplaced()
 		}
 		r.locked(func() {
-			if r.state.WatchError = err; isGap(err) || errors.Is(err, errHeld) {
+			r.state.WatchError = err
+			if isGap(err) || errors.Is(err, errHeld) {
 				r.state.WatchError = nil
 			}
 			r.announce()

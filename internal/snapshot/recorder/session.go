@@ -43,7 +43,8 @@ type session struct {
 func (s *session) run(ctx context.Context, source Source) (err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	if s.member, err = source.Connect(ctx); err != nil {
+	s.member, err = source.Connect(ctx)
+	if err != nil {
 		return err
 	}
 	defer func() { _ = s.member.Close() }() // Nothing is written through it.

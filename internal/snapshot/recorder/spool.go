@@ -104,14 +104,16 @@ func (r *Recorder) reserve(bytes int) error {
 		if r.config.Compress {
 			newWriter = changes.NewCompressingWriter
 		}
-		if f.writer, err = newWriter(temp, a.Key, a.Owner, r.source, r.end); err != nil {
+		f.writer, err = newWriter(temp, a.Key, a.Owner, r.source, r.end)
+		if err != nil {
 			r.erase(f)
 			return fmt.Errorf("%w: %w", ErrNoScratch, err)
 		}
 		r.open = f
 	}
 	f := r.open
-	if f.used += int64(bytes) + entryOverhead; f.used <= f.reserved {
+	f.used += int64(bytes) + entryOverhead
+	if f.used <= f.reserved {
 		return nil
 	}
 	more := max(reservation, f.used-f.reserved)

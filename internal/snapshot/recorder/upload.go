@@ -72,7 +72,8 @@ func (r *Recorder) uploadQueue(ctx context.Context) error {
 			r.recent = append(r.recent[max(0, len(r.recent)+1-maxRecent):], f.segment)
 			s := &r.state
 			s.Source, s.Stored, s.Bytes = f.source, changes.Recorded{Revision: f.segment.Last, Until: f.segment.Until}, s.Bytes+f.segment.PlainSize()
-			if s.SegmentEnd = f.segment.Until; !f.extends {
+			s.SegmentEnd = f.segment.Until
+			if !f.extends {
 				s.Breaks++
 			}
 			r.confirmed = f.current

@@ -109,7 +109,8 @@ func OpenFile(ctx context.Context, path string, o FileOptions) (_ *File, err err
 	f := &File{}
 	var erase func() error
 	f.Path, erase, err = snapshot.Spill(ctx, dir, 0, func(w io.Writer) (err error) {
-		if f.MemberDatabase, err = c.copyTo(ctx, w, o); err != nil {
+		f.MemberDatabase, err = c.copyTo(ctx, w, o)
+		if err != nil {
 			return err
 		}
 		after, err := file.Stat()
