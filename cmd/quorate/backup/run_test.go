@@ -4,6 +4,7 @@ import (
 	"go/scanner"
 	"go/token"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/standalone"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testing/recorded"
 )
 
@@ -150,6 +152,28 @@ func TestListLatestAfterTheWriterHasChanged(t *testing.T) {
 func TestNoMessageNamesASpec(t *testing.T) {
 	// Only a resource has a Secret or a provider, shares its memory with another backup, or is of an Etcd or of Talos.
 	unreachable := regexp.MustCompile(`Secret of spec|Ref is not set|objectStore\.provider|from another backup|restoreFrom|TalosMachine`)
+	for literal, path := range sharedLiterals(t) {
+		if strings.Contains(standalone.Reword(literal), "spec.") && !unreachable.MatchString(literal) {
+			t.Errorf("%s: standalone.Reword leaves a field in %s", path, literal)
+		}
+	}
+}
+
+// An edit of a shared message would otherwise end its rewording unnoticed.
+func TestEveryRewordedPhraseOccurs(t *testing.T) {
+	literals := strings.Join(slices.Collect(maps.Keys(sharedLiterals(t))), "\n")
+	for pair := range slices.Chunk(standalone.Rewordings, 2) {
+		phrase := strings.TrimSuffix(pair[0], store.KeyCA) // One message appends this constant to its literal.
+		if !strings.Contains(literals, phrase) {
+			t.Errorf("no shared message contains %q; update standalone.Rewordings", pair[0])
+		}
+	}
+}
+
+// sharedLiterals maps each string literal in the packages that the command shares with the controller to a file that has it.
+func sharedLiterals(t *testing.T) map[string]string {
+	t.Helper()
+	literals := map[string]string{}
 	for _, dir := range strings.Fields("backup backup/engine backup/health store snapshot snapshot/changes snapshot/recorder snapshot/stored") {
 		paths, _ := filepath.Glob(filepath.Join("../../../internal", dir, "*.go"))
 		if len(paths) == 0 {
@@ -161,10 +185,11 @@ func TestNoMessageNamesASpec(t *testing.T) {
 			var s scanner.Scanner
 			s.Init(token.NewFileSet().AddFile(path, -1, len(source)), source, nil, 0)
 			for _, kind, text := s.Scan(); kind != token.EOF; _, kind, text = s.Scan() {
-				if kind == token.STRING && strings.Contains(standalone.Reword(text), "spec.") && !unreachable.MatchString(text) {
-					t.Errorf("%s: standalone.Reword leaves a field in %s", path, text)
+				if kind == token.STRING {
+					literals[text] = path
 				}
 			}
 		}
 	}
+	return literals
 }

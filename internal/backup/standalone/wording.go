@@ -6,8 +6,10 @@ import "strings"
 // TestNoMessageNamesASpec fails if a shared message names a field that the table lacks.
 func Reword(message string) string { return wording.Replace(message) }
 
-// wording has each phrase before those that it begins with.
-var wording = strings.NewReplacer(
+var wording = strings.NewReplacer(Rewordings...)
+
+// Rewordings has pairs of a phrase and its replacement. Each phrase is before those that it begins with.
+var Rewordings = []string{
 	"the credentials (spec.objectStore.credentialsRef) and their permissions", "the permissions of the directory or of the credentials",
 	"spec.objectStore.serverSideEncryption (--s3-server-side-encryption)", "--s3-server-side-encryption",
 	"spec.objectStore.region (--s3-region)", "--s3-region",
@@ -41,4 +43,4 @@ var wording = strings.NewReplacer(
 	"The condition Ready says", "The log says",
 	"the manager", "the command",
 	"The manager", "The command",
-)
+}
