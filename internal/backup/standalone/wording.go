@@ -35,7 +35,7 @@ var Rewordings = []string{
 	"the recordings of this namespace are", "the waiting changes are",
 	" on the manager's node, or move the manager to a node with a larger disk", ", or choose another --scratch",
 	"the clocks of the manager's nodes", "this machine's clock",
-	"or shorten the retention; ", "shorten the retention and pass --override-retention, or delete an earlier history with "+
+	"or shorten the retention; ", "shorten the retention and pass --override-retention, or delete an earlier history with " +
 		"quorate backup delete --history. Snapshots that were put back stay for a week. ",
 	"the cluster's DNS", "DNS",
 	"firewall or NetworkPolicy", "firewall",
