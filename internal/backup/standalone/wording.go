@@ -6,8 +6,10 @@ import "strings"
 // TestNoMessageNamesASpec fails if a shared message names a field that the table lacks.
 func Reword(message string) string { return wording.Replace(message) }
 
-// wording has each phrase before those that it begins with.
-var wording = strings.NewReplacer(
+var wording = strings.NewReplacer(Rewordings...)
+
+// Rewordings has pairs of a phrase and its replacement. Each phrase is before those that it begins with.
+var Rewordings = []string{
 	"the credentials (spec.objectStore.credentialsRef) and their permissions", "the permissions of the directory or of the credentials",
 	"spec.objectStore.serverSideEncryption (--s3-server-side-encryption)", "--s3-server-side-encryption",
 	"spec.objectStore.region (--s3-region)", "--s3-region",
@@ -33,7 +35,7 @@ var wording = strings.NewReplacer(
 	"the recordings of this namespace are", "the waiting changes are",
 	" on the manager's node, or move the manager to a node with a larger disk", ", or choose another --scratch",
 	"the clocks of the manager's nodes", "this machine's clock",
-	"or shorten the retention; ", "shorten the retention and pass --override-retention, or delete an earlier history with "+
+	"or shorten the retention; ", "shorten the retention and pass --override-retention, or delete an earlier history with " +
 		"quorate backup delete --history. Snapshots that were put back stay for a week. ",
 	"the cluster's DNS", "DNS",
 	"firewall or NetworkPolicy", "firewall",
@@ -41,4 +43,4 @@ var wording = strings.NewReplacer(
 	"The condition Ready says", "The log says",
 	"the manager", "the command",
 	"The manager", "The command",
-)
+}
