@@ -36,8 +36,8 @@ type backupPage struct {
 	local       *strings.Replacer
 }
 
-// followBackupPage creates the ExternalEtcdBackup.
-func followBackupPage(t *testing.T) backupPage {
+// followBackupPage creates the ExternalEtcdBackup, after replacing pairs of old and new text in its manifest.
+func followBackupPage(t *testing.T, changes ...string) backupPage {
 	backup, err := manual.Read(shared.Root(), "docs/backup/control-plane.md")
 	must(t, err)
 	restore, err := manual.Read(shared.Root(), "docs/restore/control-plane.md")
@@ -54,7 +54,7 @@ func followBackupPage(t *testing.T) backupPage {
 		kubectlLater(t, "-n", "kube-system", "delete", "--ignore-not-found", "externaletcdbackup/control-plane", "secret/backup", "secret/etcd-client")
 	})
 	p.run(backup, "create-the-backup")
-	resource, err := backup.Example("create-the-backup", "yaml")
+	resource, err := backup.Example("create-the-backup", "yaml", changes...)
 	must(t, err)
 	kubectlInput(t, p.local.Replace(resource), "apply", "-f", "-")
 	p.run(backup, "check-the-backup")

@@ -117,7 +117,7 @@ func upgradeFrom(t *testing.T, released string) {
 // recordControlPlane creates an ExternalEtcdBackup. It returns what checks that the next manager continues
 // the same history, and that a change from before the upgrade can still be read.
 func recordControlPlane(t *testing.T) (check func()) {
-	page := followBackupPage(t)
+	page := followBackupPage(t, "  compression: zstd\n", "") // The released CRD lacks the field, so kubectl would refuse the manifest.
 	kubectl(t, "create", "configmap", "before-upgrade")
 	before := page.recordedTime()
 	kubectl(t, "delete", "configmap", "before-upgrade")
