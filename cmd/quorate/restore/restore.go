@@ -44,7 +44,8 @@ Each subcommand prints a plan and asks for confirmation before it changes anythi
 const restoreExample = `  quorate restore etcd orders --plan
   quorate restore keys orders --prefix /orders/ --revision 48100 --plan
   quorate restore talos --plan
-  quorate restore talos-offline --bundle secrets.yaml --store s3://backups/prod --plan`
+  quorate restore talos-offline --bundle secrets.yaml --store s3://backups/prod --latest --plan \
+    --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13`
 
 // NewCommand returns quorate restore. version is the program's.
 func NewCommand(version string) *cobra.Command {

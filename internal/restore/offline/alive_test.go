@@ -3,6 +3,7 @@ package offline
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -110,6 +111,46 @@ func TestUndoWithoutQuorum(t *testing.T) {
 	must(t, err)
 	if meta, err := snapshot.DecodeMeta(data); err != nil || !meta.WithoutQuorum() || meta.UndoOf != "x" || meta.Revision != 11 {
 		t.Errorf("what leads back is %+v, %v", meta, err)
+	}
+}
+
+// failsOnce refuses the first upload.
+type failsOnce struct {
+	store.Store
+	hasFailed bool
+}
+
+func (s *failsOnce) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	if !s.hasFailed {
+		s.hasFailed = true
+		return store.Info{}, store.ErrUnreachable
+	}
+	return s.Store.Put(ctx, name, r)
+}
+
+func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
+	whole := func() ([]byte, error) { return sample.Plain(t), nil }
+	for name, obstruct := range map[string]func(*Recovery, *nodes){
+		"the stream breaks": func(r *Recovery, n *nodes) {
+			r.Members = membersOf{n, func() ([]byte, error) { return sample.Plain(t)[:4096], nil }}
+		},
+		"the upload fails": func(r *Recovery, n *nodes) {
+			r.Members, r.Store = membersOf{n, whole}, &failsOnce{Store: r.Store}
+		},
+		"the upload fails for a member without a status": func(r *Recovery, n *nodes) {
+			r.Members, r.Store = silentMembers{membersOf{n, whole}}, &failsOnce{Store: r.Store}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, n := world(t)
+			plan, err := r.Prepare(t.Context())
+			must(t, err)
+			obstruct(r, n)
+			_, err = r.Run(t.Context(), plan)
+			if err == nil || !strings.Contains(err.Error(), "--without-undo") || strings.Contains(strings.Join(n.asked, " "), "reset") {
+				t.Errorf("got %v after the calls %v, want a refusal before any reset", err, n.asked)
+			}
+		})
 	}
 }
 

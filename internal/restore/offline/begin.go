@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // begin takes the safety snapshot, stores the restore's copy of the snapshot, and writes the marker. If it fails,
@@ -94,8 +95,8 @@ func (r *Recovery) latestRevision(ctx context.Context) (int64, error) {
 	return slices.Max(append(live, floor)), nil
 }
 
-// undo takes a snapshot that leads back, and gives its name. If etcd has no quorum, it is of
-// the member that is the furthest, and it is done without if none gives one.
+// undo takes the safety snapshot, and returns its name. Without a quorum, that snapshot is of the most up-to-date member.
+// It is skipped only if no member responds, because a survivor may have the only copy of the last writes.
 func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (string, error) {
 	if r.WithoutUndo {
 		return "", nil
@@ -103,7 +104,7 @@ func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (strin
 	name, err := r.safetySnapshots().Take(ctx, snapshot.Meta{
 		Namespace: p.meta.Namespace, Cluster: p.meta.Cluster, TalosClusterID: r.ClusterID, Authorities: r.Authorities, Quorate: r.Quorate, UndoOf: restoration,
 	}, p.nodes)
-	if err != nil && p.alive == nil && ctx.Err() == nil {
+	if errors.As(err, &stored.NoMemberError{}) && p.alive == nil && ctx.Err() == nil {
 		return "", nil
 	}
 	if err != nil {

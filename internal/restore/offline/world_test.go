@@ -135,6 +135,13 @@ func (m membersOf) Standing(_ context.Context, address string) (stored.Standing,
 	return stored.Standing{Leader: 1}, nil
 }
 
+// silentMembers have data, but their etcd does not run.
+type silentMembers struct{ membersOf }
+
+func (silentMembers) Standing(context.Context, string) (stored.Standing, error) {
+	return stored.Standing{}, errors.New("no etcd answers")
+}
+
 func (m membersOf) Quorum(context.Context, string) (stored.Quorum, error) {
 	return stored.Quorum{ClusterID: 9, Revision: 11}, nil
 }
@@ -237,7 +244,7 @@ func world(t *testing.T) (*Recovery, *nodes) {
 		Snapshot: taken, Endpoints: []string{"192.0.2.11", "192.0.2.12", "192.0.2.13"}, Requester: "alice", Quorate: "v1.0.0", Now: time.Now,
 		Limits: running.Limits{Poll: time.Millisecond},
 	}
-	r.Members = membersOf{n, func() ([]byte, error) { return nil, errors.New("it gives none") }}
+	r.Members = silentMembers{membersOf{n, func() ([]byte, error) { return nil, errors.New("it gives none") }}}
 	n.revision = func() int64 {
 		m, _, err := restore.Markers{Store: at, Key: key}.Load(t.Context())
 		if err != nil {

@@ -61,8 +61,14 @@ func (s *Source) read(ctx context.Context, use func(io.Reader) error) error {
 	return use(progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, plain))
 }
 
+// NoMemberError means that no member has reported its status or provided a snapshot. After any other error of a Taking
+// with WithoutQuorum, there may be data to save.
+type NoMemberError struct{ error }
+
+func (e NoMemberError) Unwrap() error { return e.error }
+
 // responding asks all members at once, and leaves out those that are down: each would cost several timeouts.
-// A member that fails in another way may still give a snapshot.
+// A member that fails in another way may still give a snapshot, but has no standing.
 func responding(ctx context.Context, from []Source) (up []Source, standings map[string]Standing, _ error) {
 	found, errs := make([]Standing, len(from)), make([]error, len(from))
 	parallel.For(len(from), func(i int) { found[i], errs[i] = from[i].Standing(ctx) })
@@ -74,10 +80,13 @@ func responding(ctx context.Context, from []Source) (up []Source, standings map[
 			continue
 		}
 		s.size = found[i].Size
-		up, standings[s.Name] = append(up, s), found[i]
+		up = append(up, s)
+		if errs[i] == nil {
+			standings[s.Name] = found[i]
+		}
 	}
 	if len(up) == 0 {
-		return nil, nil, failed
+		return nil, nil, NoMemberError{failed}
 	}
 	return up, standings, nil
 }

@@ -74,7 +74,11 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 	if err == nil || answered || !t.WithoutQuorum || ctx.Err() != nil {
 		return taken, err
 	}
-	return each(ctx, furthestFirst(from, standings), func(s Source) (snapshot.Meta, error) { return t.lone(ctx, meta, s) })
+	taken, err = each(ctx, furthestFirst(from, standings), func(s Source) (snapshot.Meta, error) { return t.lone(ctx, meta, s) })
+	if err != nil && len(standings) == 0 && !elsewhere(err) {
+		return taken, NoMemberError{err}
+	}
+	return taken, err
 }
 
 // fresh stores a source's snapshot if it has all that a quorum had acknowledged before.

@@ -63,7 +63,7 @@ func NextStep(s *state.Observed) Advice {
 		order.Kind, way, flag = v1alpha1.OperationRestore, "to restore from a backup", "--without-undo"
 		if len(l.damaged) > 0 {
 			first = append(first, "Only the log of "+strings.Join(l.damaged, ", ")+" is known to be damaged, and the database there may be newer than any backup. "+
-				"Save it first: with etcdctl snapshot save if etcd still runs, or else by copying the file member/snap/db from the volume")
+				"Save it first: with etcdctl snapshot save if etcd still runs, or else by copying the file data/member/snap/db from the volume")
 		}
 	}
 	if len(l.silent) > 0 {
