@@ -32,8 +32,8 @@ func TestBackUpAndRestoreKubeadm(t *testing.T) {
 	p.runOnAll("kubeadm certs renew all >&2")
 	p.runOnAll("mv /etc/kubernetes/manifests/kube-apiserver.yaml .")
 	p.awaitStopped(nodes, "kube-apiserver")
+	withShop := time.Now() // Only the next write makes sure that this time is recorded before etcd stops.
 	p.awaitRecorded("/test/without-api")
-	withShop := time.Now()
 
 	// The restart of etcd ends all connections, and etcd then accepts only the renewed certificates.
 	p.await("the first certificates to expire", func(context.Context) error {
