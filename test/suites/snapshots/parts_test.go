@@ -16,7 +16,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
@@ -31,8 +30,7 @@ func (r *recorded) connect(m *etcdcluster.Member) *etcd.Client {
 
 // firstPart takes a snapshot that the recorder's changes can complete.
 func (r *recorded) firstPart() *recorder.Saving {
-	r.snapshot()
-	p, err := r.archive.Named(r.ctx, snapshot.SnapshotName(r.taken))
+	p, err := r.archive.Named(r.ctx, r.snapshot())
 	must(r.t, err)
 	return &recorder.Saving{Recorder: r.recorder, Base: p.Base}
 }

@@ -142,17 +142,20 @@ func (r *recorded) settle() {
 	}
 }
 
-func (r *recorded) snapshot() {
+// snapshot returns the new name, which is of a later second if a snapshot in parts has the current one.
+func (r *recorded) snapshot() (name string) {
 	r.retry("a snapshot", func(context.Context) error {
 		now := time.Now().UTC().Truncate(time.Second)
 		if now.Equal(r.taken) {
 			return errors.New("this second has a snapshot")
 		}
 		r.taken = now
-		_, err := r.taking.Take(r.ctx, snapshot.Meta{Name: snapshot.SnapshotName(now), Time: now, Namespace: "shop", Cluster: "orders", EtcdUID: "uid"},
-			[]stored.Source{stored.MemberAt("m-0", etcd.Options{Endpoints: []string{r.members[0].ClientURL}})})
+		meta := snapshot.Meta{Name: snapshot.SnapshotName(now), Time: now, Namespace: "shop", Cluster: "orders", EtcdUID: "uid"}
+		meta, err := r.taking.Take(r.ctx, meta, []stored.Source{stored.MemberAt("m-0", etcd.Options{Endpoints: []string{r.members[0].ClientURL}})})
+		name = meta.Name
 		return err
 	})
+	return name
 }
 
 // write makes at least three revisions.
