@@ -9,7 +9,6 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin/witness"
@@ -94,8 +93,7 @@ func limitData() error {
 	if _, err := fmt.Sscan(rest, &kib); err != nil {
 		return fmt.Errorf("read the memory in use: %w", err)
 	}
-	limit := kib<<10 + childData
-	if err := syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: limit, Max: limit}); err != nil {
+	if err := setDataLimit(kib<<10 + childData); err != nil {
 		return fmt.Errorf("limit the memory: %w", err)
 	}
 	return nil
