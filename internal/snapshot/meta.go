@@ -240,7 +240,7 @@ func (m Meta) check() error {
 	case m.Schema == derivedSchema && m.Derived == nil:
 		return fmt.Errorf("%w: the derived field is missing", ErrMeta)
 	case !named:
-		return fmt.Errorf("%w: %q is not a valid snapshot name", ErrMeta, m.Name)
+		return fmt.Errorf("%w: %.100q is not a valid snapshot name", ErrMeta, m.Name)
 	case m.Sum == "" || m.PlainSum == "" || m.Size <= 0 || m.PlainSize <= 0:
 		return fmt.Errorf("%w: the checksums or sizes of %s are missing", ErrMeta, m.Name)
 	}
