@@ -114,6 +114,17 @@ func TestUndoWithoutQuorum(t *testing.T) {
 	}
 }
 
+func TestPlanNamesASurvivor(t *testing.T) {
+	r, n := world(t)
+	n.alone = "192.0.2.12"
+	plan, err := r.Prepare(t.Context())
+	must(t, err)
+	warnings := strings.Join(plan.Warnings, "\n")
+	if strings.Count(warnings, "runs without a quorum") != 1 || !strings.Contains(warnings, "talosctl -n 192.0.2.12 read") {
+		t.Errorf("want a command that saves the one survivor, got:\n%s", warnings)
+	}
+}
+
 // failsOnce refuses the first upload.
 type failsOnce struct {
 	store.Store

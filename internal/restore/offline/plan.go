@@ -60,6 +60,9 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
 	p.Warnings = slices.Concat(p.Warnings, nodeWarnings(facts.Nodes, target, services[target.Address]), facts.Doubts())
+	if p.alive == nil {
+		p.Warnings = append(p.Warnings, survivorWarnings(p.nodes, services)...)
+	}
 	p.ResolvedTarget = facts.Resolved()
 	p.Afterwards = r.afterwards(facts)
 	p.deadline = restore.WriteStopDeadline(r.WriteStopDeadlineSeconds, facts.Size())
