@@ -109,7 +109,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	s.fires()
 
 	v.patch(`{"objectStore":{"bucket":"mistyped"}}`)
-	s.fires("BackupFailing")
+	s.fires("BackupFailing", "RestoreNotReady")
 	v.patch(`{"objectStore":{"bucket":"backups"}}`)
 	up := p.down(2)
 	s.fires("MemberUnhealthy")
@@ -155,7 +155,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	for _, name := range []string{
 		"BackupLate", "RecordingBehind", "RecordingGap", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished",
 		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections", "VolumeSpaceLow", "DataDisputed", "DataOverwritten", "MergeFailed", "TalosWrongVoters",
-		"RestoreNotReady", "RetentionFailed", "SnapshotsExpiring", "ExternalCertificateExpiring", "ExternalClusterReplaced", "ExternalEndpointsOutdated",
+		"RetentionFailed", "SnapshotsExpiring", "ExternalCertificateExpiring", "ExternalClusterReplaced", "ExternalEndpointsOutdated",
 		"NoLeader", "ConcurrentHistory", "BackupCommandDown", "BackupCommandRestarting",
 	} {
 		s.fired[name] = true
