@@ -151,7 +151,8 @@ func (r *recorded) snapshot() (name string) {
 		}
 		r.taken = now
 		meta := snapshot.Meta{Name: snapshot.SnapshotName(now), Time: now, Namespace: "shop", Cluster: "orders", EtcdUID: "uid"}
-		meta, err := r.taking.Take(r.ctx, meta, []stored.Source{stored.MemberAt("m-0", etcd.Options{Endpoints: []string{r.members[0].ClientURL}})})
+		meta, err := r.taking.Take(r.ctx, meta,
+			[]stored.Source{stored.MemberAt("m-0", etcd.Options{Endpoints: []string{r.members[0].ClientURL}})})
 		name = meta.Name
 		return err
 	})
