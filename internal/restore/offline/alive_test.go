@@ -16,10 +16,10 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// alive is the world with an etcd of three that answers at a revision.
-func alive(t *testing.T, revision int64) (*Recovery, *nodes) {
+// alive is the world with an etcd of three that answers at revision 50.
+func alive(t *testing.T) (*Recovery, *nodes) {
 	r, n := world(t)
-	n.old = revision
+	n.old = 50
 	for a := range n.data {
 		n.up[a] = true
 	}
@@ -32,7 +32,7 @@ func alive(t *testing.T, revision int64) (*Recovery, *nodes) {
 //
 // covers: C-38, C-41
 func TestAlive(t *testing.T) {
-	r, n := alive(t, 50)
+	r, n := alive(t)
 	r.WriteStopDeadlineSeconds = 1200
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -73,7 +73,7 @@ func TestAlive(t *testing.T) {
 //
 // covers: C-41
 func TestNoUndo(t *testing.T) {
-	r, n := alive(t, 50)
+	r, n := alive(t)
 	r.Members = membersOf{n, func() ([]byte, error) { return nil, errors.New("it gives none") }}
 	plan, err := r.Prepare(t.Context())
 	must(t, err)
@@ -140,16 +140,19 @@ func (s *failsOnce) Put(ctx context.Context, name string, r io.Reader) (store.In
 }
 
 func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
-	whole := func() ([]byte, error) { return sample.Plain(t), nil }
+	whole := sample.Plain(t)
+	sending := func(n *nodes, data []byte) membersOf {
+		return membersOf{n, func() ([]byte, error) { return data, nil }}
+	}
 	for name, obstruct := range map[string]func(*Recovery, *nodes){
 		"the stream breaks": func(r *Recovery, n *nodes) {
-			r.Members = membersOf{n, func() ([]byte, error) { return sample.Plain(t)[:4096], nil }}
+			r.Members = sending(n, whole[:4096])
 		},
 		"the upload fails": func(r *Recovery, n *nodes) {
-			r.Members, r.Store = membersOf{n, whole}, &failsOnce{Store: r.Store}
+			r.Members, r.Store = sending(n, whole), &failsOnce{Store: r.Store}
 		},
 		"the upload fails for a member without a status": func(r *Recovery, n *nodes) {
-			r.Members, r.Store = silentMembers{membersOf{n, whole}}, &failsOnce{Store: r.Store}
+			r.Members, r.Store = silentMembers{sending(n, whole)}, &failsOnce{Store: r.Store}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -170,7 +173,7 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 //
 // covers: C-41
 func TestForgottenMember(t *testing.T) {
-	r, _ := alive(t, 50)
+	r, _ := alive(t)
 	r.Endpoints = r.Endpoints[:2]
 	const want = "the restore cannot start: node-192.0.2.13 (192.0.2.13) is an etcd member but matches no --node-endpoint, so it would keep running the old etcd. Add its Talos API address, or exclude it with --without node-192.0.2.13."
 	if _, err := r.Prepare(t.Context()); !errors.Is(err, ErrBlocked) || err.Error() != want {
@@ -209,7 +212,7 @@ func TestForgottenMember(t *testing.T) {
 //
 // covers: C-41
 func TestAliveOutOfReach(t *testing.T) {
-	r, n := alive(t, 50)
+	r, n := alive(t)
 	for a := range n.data {
 		n.shut[a] = true
 	}
@@ -284,7 +287,7 @@ func TestFailingNodeIsAWarning(t *testing.T) {
 }
 
 func TestResumeWithoutUndo(t *testing.T) {
-	r, _ := alive(t, 50)
+	r, _ := alive(t)
 	plan, err := r.Prepare(t.Context())
 	must(t, err)
 	must(t, r.begin(t.Context(), plan, "the controller that paused"))
