@@ -148,6 +148,9 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 		"the stream breaks": func(r *Recovery, n *nodes) {
 			r.Members = sending(n, whole[:4096])
 		},
+		"the stream breaks for a member without a status": func(r *Recovery, n *nodes) {
+			r.Members = silentMembers{sending(n, whole[:4096])}
+		},
 		"the upload fails": func(r *Recovery, n *nodes) {
 			r.Members, r.Store = sending(n, whole), &failsOnce{Store: r.Store}
 		},

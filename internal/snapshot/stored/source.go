@@ -30,6 +30,15 @@ type Source struct {
 
 	// size is Standing.Size, once it is known.
 	size int64
+	// received, if it is set, counts the bytes that the member sends.
+	received *byteCounter
+}
+
+type byteCounter int64
+
+func (c *byteCounter) Write(p []byte) (int, error) {
+	*c += byteCounter(len(p))
+	return len(p), nil
 }
 
 // before is what a quorum says by a member of which a snapshot would be of now.
@@ -58,10 +67,11 @@ func (s *Source) read(ctx context.Context, use func(io.Reader) error) error {
 		return err
 	}
 	defer func() { _ = plain.Close() }() // It is only read.
-	return use(progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, plain))
+	counted := io.TeeReader(plain, cmp.Or(s.received, new(byteCounter)))
+	return use(progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, counted))
 }
 
-// NoMemberError means that no member has reported its status or provided a snapshot. After any other error of a Taking
+// NoMemberError means that no member has reported its status or sent any part of a snapshot. After any other error of a Taking
 // with WithoutQuorum, there may be data to save.
 type NoMemberError struct{ error }
 

@@ -74,8 +74,12 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 	if err == nil || answered || !t.WithoutQuorum || ctx.Err() != nil {
 		return taken, err
 	}
-	taken, err = each(ctx, furthestFirst(from, standings), func(s Source) (snapshot.Meta, error) { return t.lone(ctx, meta, s) })
-	if err != nil && len(standings) == 0 && !elsewhere(err) {
+	var received byteCounter
+	taken, err = each(ctx, furthestFirst(from, standings), func(s Source) (snapshot.Meta, error) {
+		s.received = &received
+		return t.lone(ctx, meta, s)
+	})
+	if err != nil && len(standings) == 0 && received == 0 && !elsewhere(err) {
 		return taken, NoMemberError{err}
 	}
 	return taken, err
