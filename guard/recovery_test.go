@@ -76,7 +76,7 @@ func TestSharedClusterIsNotReplaced(t *testing.T) {
 	const refused = shares + "The status does not identify those members. Upgrade Quorate and its CRDs, " +
 		"and delete one of this Etcd's pods to upgrade its agent. Otherwise, create a new Etcd with spec.etcd.restoreFrom. " +
 		"To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import). " +
-		"If etcdctl cannot log in without a quorum, copy member/snap/db from a stopped member, and import it with --member-database."
+		"If etcdctl cannot log in without a quorum, copy data/member/snap/db from a stopped member, and import it with --member-database."
 	type conditions = []metav1.Condition
 	var (
 		shared    = metav1.Condition{Type: v1alpha1.ConditionClusterShared, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonSharedWithEtcd}

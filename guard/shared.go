@@ -128,7 +128,7 @@ const (
 	sharesItsCluster = "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. "
 	importAMember    = "create a new Etcd with spec.etcd.restoreFrom. " +
 		"To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import). " +
-		"If etcdctl cannot log in without a quorum, copy member/snap/db from a stopped member, and import it with --member-database."
+		"If etcdctl cannot log in without a quorum, copy data/member/snap/db from a stopped member, and import it with --member-database."
 )
 
 // sharingObstacle says why members of others may keep the old cluster running, or is empty.
