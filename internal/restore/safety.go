@@ -216,6 +216,8 @@ func (s *SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []
 			Quorum:   func(ctx context.Context) (stored.Quorum, error) { return s.Members.Quorum(ctx, n.Address) },
 		})
 	}
-	taking := stored.Taking{Store: s.Store, Key: s.Key, Inspector: s.Inspector, Scratch: s.scratch(), Now: s.Now, WithoutQuorum: withoutQuorum}
+	taking := stored.Taking{
+		Store: s.Store, Key: s.Key, Inspector: s.Inspector, Scratch: s.scratch(), Now: s.Now, WithoutQuorum: withoutQuorum, BeforeWipe: true,
+	}
 	return taking.Take(ctx, meta, sources)
 }

@@ -13,7 +13,9 @@ import (
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/talos"
 )
 
 // alive is the world with an etcd of three that answers at revision 50.
@@ -114,15 +116,26 @@ func TestUndoWithoutQuorum(t *testing.T) {
 	}
 }
 
-func TestPlanNamesASurvivor(t *testing.T) {
-	r, n := world(t)
-	n.alone = "192.0.2.12"
-	plan, err := r.Prepare(t.Context())
-	must(t, err)
-	warnings := strings.Join(plan.Warnings, "\n")
-	if strings.Count(warnings, "runs without a quorum") != 1 || !strings.Contains(warnings, "talosctl -n 192.0.2.12 read") {
-		t.Errorf("want a command that saves the one survivor, got:\n%s", warnings)
+// unequalMembers have a member that is ahead of the others, and that fails to report its status or to send its snapshot.
+type unequalMembers struct {
+	membersOf
+	statusErr, othersErr error
+}
+
+const memberAhead = "192.0.2.12"
+
+func (m unequalMembers) Standing(_ context.Context, address string) (stored.Standing, error) {
+	if address == memberAhead {
+		return stored.Standing{Applied: 9000}, m.statusErr
 	}
+	return stored.Standing{Applied: 5000}, m.othersErr
+}
+
+func (m unequalMembers) Snapshot(ctx context.Context, address string) (io.ReadCloser, error) {
+	if address == memberAhead {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return m.membersOf.Snapshot(ctx, address)
 }
 
 // failsOnce refuses the first upload.
@@ -151,6 +164,15 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 		"the stream breaks for a member without a status": func(r *Recovery, n *nodes) {
 			r.Members = silentMembers{sending(n, whole[:4096])}
 		},
+		"only members that are behind send a snapshot": func(r *Recovery, n *nodes) {
+			r.Members = unequalMembers{membersOf: sending(n, whole)}
+		},
+		"the node is briefly unreachable, and the other members are behind": func(r *Recovery, n *nodes) {
+			r.Members = unequalMembers{membersOf: sending(n, whole), statusErr: talos.ErrUnreachable}
+		},
+		"the node is briefly unreachable, and the other members are down": func(r *Recovery, n *nodes) {
+			r.Members = unequalMembers{membersOf: sending(n, whole), statusErr: talos.ErrUnreachable, othersErr: talos.ErrEtcdDown}
+		},
 		"the upload fails": func(r *Recovery, n *nodes) {
 			r.Members, r.Store = sending(n, whole), &failsOnce{Store: r.Store}
 		},
@@ -169,6 +191,15 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMembersThatAreDownNeedNoSafetySnapshot(t *testing.T) {
+	r, n := world(t)
+	r.Members = unequalMembers{membersOf: membersOf{nodes: n}, statusErr: talos.ErrEtcdDown, othersErr: talos.ErrEtcdDown}
+	plan, err := r.Prepare(t.Context())
+	must(t, err)
+	_, err = r.Run(t.Context(), plan)
+	must(t, err)
 }
 
 // No member of an etcd that lives is forgotten; one that does not answer may be left out by
@@ -254,12 +285,12 @@ func TestLeftOutFromTheBegin(t *testing.T) {
 	must(t, err)
 	plan, err := r.Prepare(t.Context())
 	const want = "node-x (192.0.2.99) was an etcd member when the snapshot was taken, but matches no --node-endpoint. If it is still a control plane node, add its endpoint or exclude it with --without."
-	if err != nil || !slices.Equal(plan.Warnings, []string{want, withoutCRDs}) {
+	if err != nil || !slices.Equal(plan.Warnings, []string{want, withoutCRDs, survivorWarning}) {
 		t.Errorf("got %v, %q", err, plan.Warnings)
 	}
 	r.Without = []string{"node-x", "192.0.2.13"}
 	plan, err = r.Prepare(t.Context())
-	if err != nil || !slices.Equal(plan.Warnings, []string{withoutCRDs}) {
+	if err != nil || !slices.Equal(plan.Warnings, []string{withoutCRDs, survivorWarning}) {
 		t.Fatalf("got %v, %q", err, plan.Warnings)
 	}
 	n.mute["192.0.2.13"] = true

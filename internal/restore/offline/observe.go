@@ -79,18 +79,10 @@ func nodeWarnings(nodes []preflight.Node, target restore.Node, service restoring
 	return append(out, port...)
 }
 
-// survivorWarnings names the nodes on which etcd runs without a quorum. If such a member has restarted since, it serves
-// no client, and so provides no safety snapshot either.
-func survivorWarnings(nodes []restore.Node, services map[string]restoring.Service) (out []string) {
-	for _, n := range nodes {
-		if services[n.Address].State == "Running" {
-			out = append(out, fmt.Sprintf("etcd runs without a quorum on %s, and may have later writes than the backup. "+
-				"If that member does not respond, it is wiped without a safety snapshot. "+
-				"Copy its database first: talosctl -n %[1]s read /var/lib/etcd/member/snap/db > %[1]s.db", n.Host()))
-		}
-	}
-	return out
-}
+// survivorWarning is in every plan without a quorum, because the state of etcd's service does not show whether a database is intact.
+// A member that has restarted without a quorum runs but serves no client, and one with a full disk keeps failing.
+const survivorWarning = "A member that does not respond is wiped without a safety snapshot, but may have later writes than the backup. " +
+	"First copy each database that is left: talosctl -n NODE read /var/lib/etcd/member/snap/db > NODE.db"
 
 // nodesOf are members as nodes, at the hosts of their peer URLs.
 func nodesOf(members []guard.Member) (out []restore.Node) {

@@ -61,7 +61,7 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	}
 	p.Warnings = slices.Concat(p.Warnings, nodeWarnings(facts.Nodes, target, services[target.Address]), facts.Doubts())
 	if p.alive == nil {
-		p.Warnings = append(p.Warnings, survivorWarnings(p.nodes, services)...)
+		p.Warnings = append(p.Warnings, survivorWarning)
 	}
 	p.ResolvedTarget = facts.Resolved()
 	p.Afterwards = r.afterwards(facts)

@@ -47,6 +47,7 @@ Steps
 
 Warnings
   - ` + withoutCRDs + `
+  - ` + survivorWarning + `
 
 All writes after the snapshot will be lost.
 `

@@ -55,7 +55,6 @@ type nodes struct {
 	up     map[string]bool
 	shut   map[string]bool // those whose etcd nobody gets to
 	mute   map[string]bool // those that do not answer any more
-	alone  string          // the one whose etcd runs without a quorum
 	asked  []string
 	upload int64
 	// old is the revision of an etcd that was not recovered.
@@ -189,9 +188,6 @@ func (n nodeAt) Members(context.Context) ([]guard.Member, error) {
 func (n nodeAt) EtcdService(context.Context) (restoring.Service, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.at == n.alone {
-		return restoring.Service{State: "Running"}, nil
-	}
 	if !n.up[n.at] {
 		return restoring.Service{State: "Failed"}, nil
 	}

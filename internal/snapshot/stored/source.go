@@ -77,16 +77,23 @@ type NoMemberError struct{ error }
 
 func (e NoMemberError) Unwrap() error { return e.error }
 
+// asNoMember wraps err in a NoMemberError, unless err shows that a member could not be asked.
+func asNoMember(err error) error {
+	if elsewhere(err) || errors.Is(err, talos.ErrUnreachable) {
+		return err
+	}
+	return NoMemberError{err}
+}
+
 // responding asks all members at once, and leaves out those that are down: each would cost several timeouts.
 // A member that fails in another way may still give a snapshot, but has no standing.
-func responding(ctx context.Context, from []Source) (up []Source, standings map[string]Standing, _ error) {
+func responding(ctx context.Context, from []Source) (up []Source, standings map[string]Standing, down failures) {
 	found, errs := make([]Standing, len(from)), make([]error, len(from))
 	parallel.For(len(from), func(i int) { found[i], errs[i] = from[i].Standing(ctx) })
 	standings = map[string]Standing{}
-	var failed failures
 	for i, s := range from {
 		if errors.Is(errs[i], talos.ErrEtcdDown) || errors.Is(errs[i], talos.ErrUnreachable) {
-			failed = append(failed, fmt.Errorf("%s: %w", s.Name, errs[i]))
+			down = append(down, fmt.Errorf("%s: %w", s.Name, errs[i]))
 			continue
 		}
 		s.size = found[i].Size
@@ -95,10 +102,7 @@ func responding(ctx context.Context, from []Source) (up []Source, standings map[
 			standings[s.Name] = found[i]
 		}
 	}
-	if len(up) == 0 {
-		return nil, nil, NoMemberError{failed}
-	}
-	return up, standings, nil
+	return up, standings, down
 }
 
 // furthestFirst sorts members by what they have applied.

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/talos"
 )
 
 // Inspector opens a snapshot in plain, in another process. A snapshot.Worker is one.
@@ -39,6 +41,9 @@ type Taking struct {
 	// WithoutQuorum has a snapshot be taken too where etcd has no quorum: of the member that
 	// is the furthest.
 	WithoutQuorum bool
+	// BeforeWipe means that the members' data will be destroyed. Without a quorum, Take then fails instead of turning to a member
+	// that may be behind another one.
+	BeforeWipe bool
 	// MayReplace, if it is set, lets StoreFile keep a name that is in use, and replace its objects. It is called at the end
 	// of the upload, and abandons that with an error.
 	MayReplace func(context.Context) error
@@ -56,10 +61,10 @@ type Taking struct {
 // The result has a later name if another writer has taken that one.
 func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (snapshot.Meta, error) {
 	var standings map[string]Standing
+	var down failures
 	if t.WithoutQuorum {
-		var err error
-		if from, standings, err = responding(ctx, from); err != nil {
-			return meta, err
+		if from, standings, down = responding(ctx, from); len(from) == 0 {
+			return meta, asNoMember(down)
 		}
 	}
 	answered := false
@@ -74,13 +79,26 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 	if err == nil || answered || !t.WithoutQuorum || ctx.Err() != nil {
 		return taken, err
 	}
+	return t.takeFurthest(ctx, meta, furthestFirst(from, standings), standings, down)
+}
+
+// takeFurthest stores the snapshot of the first of the sorted members that provides one. down has the errors of the other members.
+func (t Taking) takeFurthest(
+	ctx context.Context, meta snapshot.Meta, sorted []Source, standings map[string]Standing, down failures,
+) (snapshot.Meta, error) {
+	if t.BeforeWipe && errors.Is(down, talos.ErrUnreachable) { // That node's member may be running, and ahead.
+		return meta, down
+	}
+	if furthest := standings[sorted[0].Name].Applied; t.BeforeWipe {
+		sorted = slices.DeleteFunc(sorted, func(s Source) bool { return standings[s.Name].Applied < furthest })
+	}
 	var received byteCounter
-	taken, err = each(ctx, furthestFirst(from, standings), func(s Source) (snapshot.Meta, error) {
+	taken, err := each(ctx, sorted, func(s Source) (snapshot.Meta, error) {
 		s.received = &received
 		return t.lone(ctx, meta, s)
 	})
-	if err != nil && len(standings) == 0 && received == 0 && !elsewhere(err) {
-		return taken, NoMemberError{err}
+	if err != nil && len(standings) == 0 && received == 0 {
+		return taken, asNoMember(err)
 	}
 	return taken, err
 }

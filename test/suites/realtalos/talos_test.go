@@ -259,7 +259,9 @@ func (f *factory) recoverTwoDisks(t *testing.T) {
 	f.aroundRestore(t, func(snapshot string) {
 		f.restartAfter(t, (*realnode.TalosNode).Wipe, f.Nodes[1], f.Nodes[2])
 		began := time.Now()
-		f.quorate(t, f.offline(snapshot)+" --yes --confirm factory")
+		if output := f.quorate(t, f.offline(snapshot)+" --yes --confirm factory"); !strings.Contains(output, "is in safety snapshot etcd-") {
+			t.Error("the command names no safety snapshot of the survivor")
+		}
 		until(t, "the controller to complete the recovery", func(ctx context.Context) error {
 			operations := &v1alpha1.TalosOperationList{}
 			err := f.Client.List(ctx, operations)
