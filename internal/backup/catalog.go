@@ -61,6 +61,8 @@ type Entry struct {
 	// IsOfOtherCommand is set by NoteOtherCommands. The snapshot then stays, and counts for neither the schedule nor the retention.
 	IsOfOtherCommand bool
 	isConcurrent     bool
+	// showsLateArrival is set by NoteLateArrivals.
+	showsLateArrival bool
 }
 
 // isAdditional reports whether a snapshot takes no place in the retention, because a recording or a restore has caused it.

@@ -186,7 +186,7 @@ func (c Catalog) recentlyEnded(now time.Time) (ended []changes.Timeline) {
 // current cluster's. An Etcd that was deleted by mistake and came back empty must not push out its predecessor's snapshots.
 func (c Catalog) IsProtected(e Entry) bool {
 	isSpared := e.Kind().IsTaken() && c.spared[changes.TimelineOf(&e.Meta)]
-	return isSpared || !e.KeptUntil.IsZero() || c.isOfEarlierEtcd(e) || e.Name == c.witness
+	return isSpared || !e.KeptUntil.IsZero() || e.showsLateArrival || c.isOfEarlierEtcd(e) || e.Name == c.witness
 }
 
 func (c Catalog) isOfEarlierEtcd(e Entry) bool {

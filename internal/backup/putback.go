@@ -111,17 +111,21 @@ func (c *Catalog) NotePutBack(before *Seen, taken string, now time.Time) *Seen {
 
 // NoteLateArrivals sets KeptUntil in the snapshots that have reached the store after a newer one. That needs no earlier
 // listing and only the store's clock, so it also finds a snapshot that was pruned and put back within lateUpload.
+// In that case the newer snapshot stays too, because nothing else shows the late arrival to the next process.
 func (c *Catalog) NoteLateArrivals(now time.Time) {
-	earliest := now.Add(lateUpload)
+	earliest, firstArrived := now.Add(lateUpload), 0
 	for i, e := range c.Taken {
 		arrived := e.MetaObject.Modified
 		until := arrived.Add(putBackAge).Truncate(time.Second)
 		switch {
 		case e.isAhead(now), arrived.IsZero(), arrived.Sub(now) > lateUpload:
 		case !arrived.After(earliest):
-			earliest = arrived
+			earliest, firstArrived = arrived, i
 		case until.After(now):
 			c.Taken[i].KeptUntil = Later(e.KeptUntil, until)
+			if e.Verified == nil || keptAfterUpload(e.Verified.At, arrived, now).IsZero() {
+				c.Taken[firstArrived].showsLateArrival = true
+			}
 		}
 	}
 }

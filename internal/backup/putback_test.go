@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -19,6 +20,35 @@ func TestNoteLateArrivals(t *testing.T) {
 		catalog.NoteLateArrivals(start)
 		if got := catalog.Taken[1].KeptUntil; !got.Equal(c.want) {
 			t.Errorf("%s: kept until %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// Each run of a command with --once knows only what the previous runs have left in the store.
+func TestLateArrivalStaysForAWeekOfSeparateRuns(t *testing.T) {
+	storedAt := func(taken, arrived time.Time) Entry {
+		e := verifiedAt(taken)
+		e.Verified.At, e.MetaObject.Modified = taken, arrived
+		return e
+	}
+	for age, wantCount := range map[time.Duration]int{10 * time.Minute: 3, day: 2} {
+		putBack := storedAt(start.Add(-age), start.Add(time.Minute))
+		stored := []Entry{storedAt(start, start), putBack}
+		for days := 1; days <= 8; days++ {
+			now := start.Add(time.Duration(days) * day)
+			stored = slices.Insert(stored, 0, storedAt(now, now))
+			catalog := Catalog{Taken: slices.Clone(stored)}
+			catalog.NotePutBack(&Seen{}, "", now)
+			catalog.NoteLateArrivals(now)
+			for _, pruned := range catalog.PlanPrune(Policy{Retention: 1}, Holds{}, now).Snapshots {
+				stored = slices.DeleteFunc(stored, func(e Entry) bool { return e.Name == pruned.Name })
+			}
+			if days == 8 {
+				wantCount = 1
+			}
+			if isKept := stored[len(stored)-1].Name == putBack.Name; isKept != (days < 8) || len(stored) != wantCount {
+				t.Fatalf("put back at the age of %s: on day %d, kept is %t, among %d snapshots; want %d", age, days, isKept, len(stored), wantCount)
+			}
 		}
 	}
 }
