@@ -45,6 +45,9 @@ func (c *call) watchEtcd(scope etcdScope) (stop func()) {
 	go func() {
 		for pause.For(ctx, etcdPoll) == nil {
 			service, err := c.client.service(ctx, etcdService)
+			if errors.Is(err, ErrNotFound) { // Talos registers the service late in its boot.
+				c.report.Store(&serviceReport{Service{State: "absent"}, time.Now()})
+			}
 			if err != nil {
 				continue
 			}

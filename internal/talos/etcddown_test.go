@@ -20,6 +20,8 @@ func TestEtcdDownIsNotUnreachable(t *testing.T) {
 	}{
 		{"status of a crashing member", "Waiting", `the etcd service is Waiting: task "etcd" failed: exit code 1: discovery failed: no such member;`,
 			func(r *Restorer, ctx context.Context) error { _, err := r.EtcdStatus(ctx); return err }},
+		{"status before the service exists", "", "the etcd service is absent",
+			func(r *Restorer, ctx context.Context) error { _, err := r.EtcdStatus(ctx); return err }},
 		{"snapshot of a crashing member", "Waiting", "the etcd service is Waiting",
 			func(r *Restorer, ctx context.Context) error { _, err := r.Snapshot(ctx); return err }},
 		{"alarms without a quorum", "Running", "timed out after 3s",
@@ -31,6 +33,9 @@ func TestEtcdDownIsNotUnreachable(t *testing.T) {
 			t.Parallel()
 			s := newServer(t, b, func(s *server) {
 				s.played.services = []*machine.ServiceInfo{{Id: etcdService, State: c.state, Events: &machine.ServiceEvents{Events: []*machine.ServiceEvent{{Msg: crash}}}}}
+				if c.state == "" {
+					s.played.services = nil
+				}
 				s.before = func(ctx context.Context) error {
 					if method, _ := grpc.Method(ctx); strings.Contains(method, "/Etcd") {
 						return silence(ctx)

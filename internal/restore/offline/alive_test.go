@@ -132,7 +132,7 @@ func (m unequalMembers) Standing(_ context.Context, address string) (stored.Stan
 }
 
 func (m unequalMembers) Snapshot(ctx context.Context, address string) (io.ReadCloser, error) {
-	if address == memberAhead {
+	if address == memberAhead && m.statusErr == nil {
 		return nil, io.ErrUnexpectedEOF
 	}
 	return m.membersOf.Snapshot(ctx, address)
@@ -167,11 +167,8 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 		"only members that are behind send a snapshot": func(r *Recovery, n *nodes) {
 			r.Members = unequalMembers{membersOf: sending(n, whole)}
 		},
-		"the node is briefly unreachable, and the other members are behind": func(r *Recovery, n *nodes) {
-			r.Members = unequalMembers{membersOf: sending(n, whole), statusErr: talos.ErrUnreachable}
-		},
-		"the node is briefly unreachable, and the other members are down": func(r *Recovery, n *nodes) {
-			r.Members = unequalMembers{membersOf: sending(n, whole), statusErr: talos.ErrUnreachable, othersErr: talos.ErrEtcdDown}
+		"only members that are behind report a status": func(r *Recovery, n *nodes) {
+			r.Members = unequalMembers{membersOf: sending(n, whole), statusErr: talos.ErrFailed}
 		},
 		"the upload fails": func(r *Recovery, n *nodes) {
 			r.Members, r.Store = sending(n, whole), &failsOnce{Store: r.Store}
@@ -190,6 +187,19 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 				t.Errorf("got %v after the calls %v, want a refusal before any reset", err, n.asked)
 			}
 		})
+	}
+}
+
+func TestBrieflyUnreachableSurvivorIsNotWiped(t *testing.T) {
+	for _, othersErr := range []error{nil, talos.ErrEtcdDown} {
+		r, n := world(t)
+		plan, err := r.Prepare(t.Context())
+		must(t, err)
+		r.Members = unequalMembers{membersOf{n, func() ([]byte, error) { return sample.Plain(t), nil }}, talos.ErrUnreachable, othersErr}
+		_, err = r.Run(t.Context(), plan)
+		if err == nil || !strings.Contains(err.Error(), "--without NODE") || strings.Contains(strings.Join(n.asked, " "), "reset") {
+			t.Errorf("got %v after the calls %v, want advice on the node before any reset", err, n.asked)
+		}
 	}
 }
 

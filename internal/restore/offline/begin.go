@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/talos"
 )
 
 // begin takes the safety snapshot, stores the restore's copy of the snapshot, and writes the marker. If it fails,
@@ -106,6 +107,9 @@ func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (strin
 	}, p.nodes)
 	if errors.As(err, &stored.NoMemberError{}) && p.alive == nil && ctx.Err() == nil {
 		return "", nil
+	}
+	if errors.Is(err, talos.ErrUnreachable) { // Skipping the snapshot would not help, because the restore requires every node.
+		return "", fmt.Errorf("take a safety snapshot (run the command again, or exclude a dead node with --without NODE): %w", err)
 	}
 	if err != nil {
 		return "", fmt.Errorf("take a safety snapshot (use --without-undo to skip it): %w", err)

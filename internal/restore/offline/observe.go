@@ -81,7 +81,8 @@ func nodeWarnings(nodes []preflight.Node, target restore.Node, service restoring
 
 // survivorWarning is in every plan without a quorum, because the state of etcd's service does not show whether a database is intact.
 // A member that has restarted without a quorum runs but serves no client, and one with a full disk keeps failing.
-const survivorWarning = "A member that does not respond is wiped without a safety snapshot, but may have later writes than the backup. " +
+const survivorWarning = "If a node responds but its etcd does not, that member is wiped without a safety snapshot, " +
+	"although it may have later writes than the backup. " +
 	"First copy each database that is left: talosctl -n NODE read /var/lib/etcd/member/snap/db > NODE.db"
 
 // nodesOf are members as nodes, at the hosts of their peer URLs.

@@ -89,7 +89,12 @@ func (t Taking) takeFurthest(
 	if t.BeforeWipe && errors.Is(down, talos.ErrUnreachable) { // That node's member may be running, and ahead.
 		return meta, down
 	}
-	if furthest := standings[sorted[0].Name].Applied; t.BeforeWipe {
+	if furthest := standings[sorted[0].Name].Applied; t.BeforeWipe && furthest > 0 {
+		for _, s := range sorted {
+			if _, isKnown := standings[s.Name]; !isKnown && s.read(ctx, func(io.Reader) error { return nil }) == nil {
+				return meta, fmt.Errorf("%s runs and may have the latest writes, but has not reported its status; try again", s.Name)
+			}
+		}
 		sorted = slices.DeleteFunc(sorted, func(s Source) bool { return standings[s.Name].Applied < furthest })
 	}
 	var received byteCounter
