@@ -182,8 +182,9 @@ func (c Catalog) recentlyEnded(now time.Time) (ended []changes.Timeline) {
 	return ended
 }
 
-// IsProtected reports whether a snapshot stays whatever the retention, because it was put back or is not known to be the
-// current cluster's. An Etcd that was deleted by mistake and came back empty must not push out its predecessor's snapshots.
+// IsProtected reports whether a snapshot stays whatever the retention, because it was put back, shows that another one was put back,
+// or is not known to be the current cluster's. An Etcd that was deleted by mistake and came back empty must not push out its
+// predecessor's snapshots.
 func (c Catalog) IsProtected(e Entry) bool {
 	isSpared := e.Kind().IsTaken() && c.spared[changes.TimelineOf(&e.Meta)]
 	return isSpared || !e.KeptUntil.IsZero() || e.showsLateArrival || c.isOfEarlierEtcd(e) || e.Name == c.witness

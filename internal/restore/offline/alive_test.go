@@ -138,6 +138,43 @@ func (m unequalMembers) Snapshot(ctx context.Context, address string) (io.ReadCl
 	return m.membersOf.Snapshot(ctx, address)
 }
 
+// closedMembers have a member that is ahead, and whose snapshot cannot be opened.
+type closedMembers struct {
+	restore.Members
+	openErr error
+}
+
+func (m closedMembers) Snapshot(ctx context.Context, address string) (io.ReadCloser, error) {
+	if address == memberAhead {
+		return nil, m.openErr
+	}
+	return m.Members.Snapshot(ctx, address)
+}
+
+// lateMembers have a member that is ahead, and whose first status call fails.
+type lateMembers struct {
+	unequalMembers
+	hasFailed bool
+}
+
+func (m *lateMembers) Standing(ctx context.Context, address string) (stored.Standing, error) {
+	if address == memberAhead && !m.hasFailed {
+		m.hasFailed = true
+		return stored.Standing{}, talos.ErrFailed
+	}
+	return m.unequalMembers.Standing(ctx, address)
+}
+
+// oneSender has only one member that sends a snapshot.
+type oneSender struct{ restore.Members }
+
+func (m oneSender) Snapshot(ctx context.Context, address string) (io.ReadCloser, error) {
+	if address != memberAhead {
+		return nil, talos.ErrEtcdDown
+	}
+	return m.Members.Snapshot(ctx, address)
+}
+
 // failsOnce refuses the first upload.
 type failsOnce struct {
 	store.Store
@@ -162,7 +199,7 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 			r.Members = sending(n, whole[:4096])
 		},
 		"the stream breaks for a member without a status": func(r *Recovery, n *nodes) {
-			r.Members = silentMembers{sending(n, whole[:4096])}
+			r.Members = oneSender{silentMembers{sending(n, whole[:4096])}}
 		},
 		"only members that are behind send a snapshot": func(r *Recovery, n *nodes) {
 			r.Members = unequalMembers{membersOf: sending(n, whole)}
@@ -170,11 +207,23 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 		"only members that are behind report a status": func(r *Recovery, n *nodes) {
 			r.Members = unequalMembers{membersOf: sending(n, whole), statusErr: talos.ErrFailed}
 		},
+		"several members run, and none reports a status": func(r *Recovery, n *nodes) {
+			r.Members = silentMembers{sending(n, whole)}
+		},
+		"the member that is ahead reports its status late": func(r *Recovery, n *nodes) {
+			r.Members = &lateMembers{unequalMembers: unequalMembers{membersOf: sending(n, whole)}}
+		},
+		"the member that is ahead stalls": func(r *Recovery, n *nodes) {
+			r.Members = closedMembers{unequalMembers{membersOf: sending(n, whole)}, talos.ErrUnreachable}
+		},
+		"a node rejects the certificate": func(r *Recovery, n *nodes) {
+			r.Members = closedMembers{unequalMembers{membersOf: sending(n, whole), statusErr: talos.ErrExpired}, talos.ErrExpired}
+		},
 		"the upload fails": func(r *Recovery, n *nodes) {
 			r.Members, r.Store = sending(n, whole), &failsOnce{Store: r.Store}
 		},
 		"the upload fails for a member without a status": func(r *Recovery, n *nodes) {
-			r.Members, r.Store = silentMembers{sending(n, whole)}, &failsOnce{Store: r.Store}
+			r.Members, r.Store = oneSender{silentMembers{sending(n, whole)}}, &failsOnce{Store: r.Store}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -191,11 +240,17 @@ func TestSurvivorIsNotWipedUnsaved(t *testing.T) {
 }
 
 func TestBrieflyUnreachableSurvivorIsNotWiped(t *testing.T) {
-	for _, othersErr := range []error{nil, talos.ErrEtcdDown} {
+	for _, c := range []struct{ statusErr, othersErr error }{
+		{talos.ErrUnreachable, nil},
+		{talos.ErrUnreachable, talos.ErrEtcdDown},
+		{talos.ErrFailed, nil},
+		{talos.ErrFailed, talos.ErrFailed},
+	} {
 		r, n := world(t)
 		plan, err := r.Prepare(t.Context())
 		must(t, err)
-		r.Members = unequalMembers{membersOf{n, func() ([]byte, error) { return sample.Plain(t), nil }}, talos.ErrUnreachable, othersErr}
+		sending := membersOf{n, func() ([]byte, error) { return sample.Plain(t), nil }}
+		r.Members = closedMembers{unequalMembers{sending, c.statusErr, c.othersErr}, talos.ErrUnreachable}
 		_, err = r.Run(t.Context(), plan)
 		if err == nil || !strings.Contains(err.Error(), "--without NODE") || strings.Contains(strings.Join(n.asked, " "), "reset") {
 			t.Errorf("got %v after the calls %v, want advice on the node before any reset", err, n.asked)

@@ -108,8 +108,9 @@ func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (strin
 	if errors.As(err, &stored.NoMemberError{}) && p.alive == nil && ctx.Err() == nil {
 		return "", nil
 	}
-	if errors.Is(err, talos.ErrUnreachable) { // Skipping the snapshot would not help, because the restore requires every node.
-		return "", fmt.Errorf("take a safety snapshot (run the command again, or exclude a dead node with --without NODE): %w", err)
+	if errors.Is(err, talos.ErrUnreachable) { // A stalled stream has this error too, although its node responds.
+		return "", fmt.Errorf("take a safety snapshot (run the command again, or exclude a dead node with --without NODE; "+
+			"if the node responds, copy its database and use --without-undo): %w", err)
 	}
 	if err != nil {
 		return "", fmt.Errorf("take a safety snapshot (use --without-undo to skip it): %w", err)

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/talos"
 )
 
 // Inspector opens a snapshot in plain, in another process. A snapshot.Worker is one.
@@ -70,6 +68,9 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 	answered := false
 	taken, err := each(ctx, from, func(s Source) (snapshot.Meta, error) {
 		quorum, err := s.before(ctx)
+		if t.WithoutQuorum && s.reported != nil { // The member's first status call may have failed.
+			standings[s.Name] = *s.reported
+		}
 		if err != nil {
 			return meta, err
 		}
@@ -79,33 +80,13 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 	if err == nil || answered || !t.WithoutQuorum || ctx.Err() != nil {
 		return taken, err
 	}
-	return t.takeFurthest(ctx, meta, furthestFirst(from, standings), standings, down)
-}
-
-// takeFurthest stores the snapshot of the first of the sorted members that provides one. down has the errors of the other members.
-func (t Taking) takeFurthest(
-	ctx context.Context, meta snapshot.Meta, sorted []Source, standings map[string]Standing, down failures,
-) (snapshot.Meta, error) {
-	if t.BeforeWipe && errors.Is(down, talos.ErrUnreachable) { // That node's member may be running, and ahead.
-		return meta, down
-	}
-	if furthest := standings[sorted[0].Name].Applied; t.BeforeWipe && furthest > 0 {
-		for _, s := range sorted {
-			if _, isKnown := standings[s.Name]; !isKnown && s.read(ctx, func(io.Reader) error { return nil }) == nil {
-				return meta, fmt.Errorf("%s runs and may have the latest writes, but has not reported its status; try again", s.Name)
-			}
+	from = furthestFirst(from, standings)
+	if t.BeforeWipe {
+		if from, err = onlyFurthest(from, standings, probeUnknown(ctx, from, standings), down); err != nil {
+			return meta, err
 		}
-		sorted = slices.DeleteFunc(sorted, func(s Source) bool { return standings[s.Name].Applied < furthest })
 	}
-	var received byteCounter
-	taken, err := each(ctx, sorted, func(s Source) (snapshot.Meta, error) {
-		s.received = &received
-		return t.lone(ctx, meta, s)
-	})
-	if err != nil && len(standings) == 0 && received == 0 {
-		return taken, asNoMember(err)
-	}
-	return taken, err
+	return each(ctx, from, func(s Source) (snapshot.Meta, error) { return t.lone(ctx, meta, s) })
 }
 
 // fresh stores a source's snapshot if it has all that a quorum had acknowledged before.
