@@ -36,7 +36,7 @@ func (w *workspace) explainRefusal(err error) error {
 				e.Snapshot, e.Revision, e.EarlierSnapshot, e.EarlierRevision)
 		}
 		return fmt.Errorf("the newest state is of a cluster that did not start with the data of its predecessor. "+
-			"For the predecessor's data, use --snapshot %s --revision %d. For the newest state, use --snapshot %s --revision %d",
+			"For the predecessor's data, use --snapshot %s --revision %d. Only to give that data up, use --snapshot %s --revision %d",
 			e.EarlierSnapshot, e.EarlierRevision, e.Snapshot, e.Revision)
 	}
 	isUnknownName := errors.As(err, new(backup.UnusableError)) && errors.Is(err, backup.ErrNoSnapshot)
