@@ -15,8 +15,11 @@ live:
     selector: *own
 # [value].map(name, ...)[0] gives a value a name.
 #
-# A restart is the deletion of a pod whose PVC stays. It is always allowed for a pod that is not
-# ready, which also covers a lost quorum. An Etcd of one or two members can never spare a voter, so
+# A restart is the deletion of a pod whose PVC stays. It is allowed for a pod that is not ready, which
+# also covers a lost quorum. The exception is a healthy voter whose agent delays the readiness until it is
+# connected to all voters; a ready pod shows that there is a quorum to lose.
+#
+# An Etcd of one or two members can never spare a voter, so
 # there it is enough that the other voter is available.
 #
 # A voter is available if its pod is ready, and neither its pod nor its PVC is being deleted. The
@@ -37,6 +40,9 @@ expression: |
     [oldSelf.kind == 'Pod' && !live.pvcs.exists(c, c.metadata.name == 'data-' + oldSelf.metadata.name && has(c.metadata.deletionTimestamp))].map(isRestart,
       voters != [] && others.size() == voters.size()
       || isRestart && !oldSelf.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True')
+        && !(oldSelf.status.?containerStatuses.orValue([]).exists(c, c.name == 'guard' && !c.ready)
+          && voters.exists(m, m.healthy && !others.exists(o, o.id == m.id))
+          && live.pods.exists(p, p.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True')))
       || [others.filter(m,
           !live.etcd.status.?removedMembers.orValue([]).exists(r, r.id == m.id)
           && (m.id in foreign ? m.healthy

@@ -2,6 +2,7 @@ rule: member-needed
 x-status:
 - &up {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'True'}]}
 - &down {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'False'}]}
+- &connecting {<<: *down, containerStatuses: [{name: etcd, ready: true}, {name: guard, ready: false}]}
 x-members:
 - &m0 {id: a0, name: orders-0, role: voter, healthy: true}
 - &m1 {id: a1, name: orders-1, role: voter, healthy: true}
@@ -63,6 +64,17 @@ cases:
   expect: allow
 - {name: a pod that is down, old: {status: *down}, live: {pods: [*down2]}, expect: allow}
 - {name: a pod that is down beside a Terminating PVC, old: {status: *down}, live: {pvcs: [*c0, *c1, *terminating2]}, expect: allow}
+- {name: a new pod that waits for a voter that is down, old: {status: *connecting}, live: {pods: [*p1, *down2]}, expect: deny}
+- {name: a new pod that the others can spare, old: {status: *connecting}, live: {pods: [*p1, *p2]}, expect: allow}
+- {name: a new pod without a quorum, old: {status: *connecting}, live: {pods: [*down2]}, expect: allow}
+- name: a new pod whose member is unhealthy
+  old: {status: *connecting}
+  live: {etcd: {status: {members: [*sick0, *m1, *sick2]}}, pods: [*p1, *down2]}
+  expect: allow
+- name: a pod that a user's sidecar keeps unready
+  old: {status: {<<: *down, containerStatuses: [{name: guard, ready: true}, {name: proxy, ready: false}]}}
+  live: {pods: [*p1, *down2]}
+  expect: allow
 - {name: a pod that has no status yet, old: {status: {conditions: null}}, live: {pods: []}, expect: allow}
 - {name: a Terminating pod by force, old: {metadata: {deletionTimestamp: *now}}, live: {pods: []}, expect: allow}
 - {name: the only member's pod, live: {etcd: {spec: {replicas: 1}, status: {members: [*m0]}}}, expect: allow}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,6 +28,13 @@ import (
 // elsewhere.
 func (c *Config) connect(ctx context.Context, endpoint string) (*clientv3.Client, error) {
 	return c.connectBy(ctx, endpoint, (&dial.Dialer{}).Dial, c.credentials())
+}
+
+// connectToOwn connects to the member in this pod, without DNS if possible.
+func (c *Config) connectToOwn(ctx context.Context, id Identity, beside string, as *login.Credentials) (*clientv3.Client, error) {
+	return c.connectBy(ctx, id.ClientURLs[0], func(ctx context.Context, advertised string) (net.Conn, error) {
+		return (&dial.Dialer{}).Dial(ctx, cmp.Or(c.ownAddress(id, beside), advertised))
+	}, as)
 }
 
 // credentials reads the files for each connection, because the password changes. The password's file is

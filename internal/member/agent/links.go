@@ -179,19 +179,22 @@ func (a *Agent) recheckLinks(ctx context.Context, live rejoin.Live, own rejoin.I
 	if err != nil {
 		return err
 	}
-	before, err := c.sentBytes(ctx, id, a.beside)
+	before, err := c.readMetrics(ctx, id, a.beside)
 	if err != nil {
 		return err
 	}
 	_ = pause.For(ctx, streamHeartbeat) // The next request fails too.
-	after, err := c.sentBytes(ctx, id, a.beside)
+	after, err := c.readMetrics(ctx, id, a.beside)
 	return cmp.Or(err, cmp.Or(c.reachVoters(ctx, live)...),
-		requireCallers(live, func(voter string) bool { return after[voter] != "" && after[voter] != before[voter] }),
+		requireCallers(live, func(voter string) bool {
+			sent := `etcd_network_peer_sent_bytes_total{To="` + voter + `"}`
+			return after[sent] != "" && after[sent] != before[sent]
+		}),
 		cmp.Or(parallel.Map(c.outside.PeerURLs[id.Name], func(url string) error { return c.identify(ctx, url, live.ClusterID.String(), own) })...))
 }
 
-// sentBytes returns the member's counter for each peer's ID.
-func (c *Config) sentBytes(ctx context.Context, id Identity, beside string) (map[string]string, error) {
+// readMetrics returns the values of the member's own metrics, by their names with the labels.
+func (c *Config) readMetrics(ctx context.Context, id Identity, beside string) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	response, err := get(ctx, c.TLS, c.ownAddress(id, beside), id.ClientURLs[0]+"/metrics", nil)
@@ -199,12 +202,11 @@ func (c *Config) sentBytes(ctx context.Context, id Identity, beside string) (map
 		return nil, fmt.Errorf("read the member's metrics: %w", err)
 	}
 	defer response.Body.Close()
-	counters, lines := map[string]string{}, bufio.NewScanner(response.Body)
+	values, lines := map[string]string{}, bufio.NewScanner(response.Body)
 	for lines.Scan() {
-		if rest, found := strings.CutPrefix(lines.Text(), `etcd_network_peer_sent_bytes_total{To="`); found {
-			peer, value, _ := strings.Cut(rest, `"} `)
-			counters[peer] = value
+		if series, value, _ := strings.Cut(lines.Text(), " "); strings.HasPrefix(series, "etcd_") {
+			values[series] = value
 		}
 	}
-	return counters, lines.Err()
+	return values, lines.Err()
 }

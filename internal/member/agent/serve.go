@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/base/pause"
 )
 
@@ -30,7 +29,8 @@ const (
 
 // Serve answers probes at the address, promotes the member, and keeps etcd's
 // configuration true, until the context ends. /readyz answers 200 if the member serves a
-// linearizable read, 503 with the reason if not; /healthz always answers 200. /old-entries is
+// linearizable read and, in a new pod, is connected to all voters. Otherwise it answers 503 with the reason.
+// /healthz always answers 200. /old-entries is
 // for AskOldEntries, /damage for AskDamage, /disk for AskDisk, /status for AskStatus, /peers for AskPeers, and /store for AskStore.
 func (a *Agent) Serve(ctx context.Context, address string) error {
 	if _, _, err := a.load(); err != nil {
@@ -76,7 +76,7 @@ func serve(ctx context.Context, address string, handler http.Handler, tasks ...f
 func (a *Agent) routes(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
-	mux.Handle("GET /readyz", readyHandler(ctx, a.obstacles.recording(a.Ready)))
+	mux.Handle("GET /readyz", readyHandler(ctx, a.readinessProbe()))
 	mux.Handle("GET "+statusPath, a.statusHandler(true))
 	mux.Handle("GET "+votersPath, &cachedAnswer{keep: diskFor, read: func() any { return a.reportVoters(ctx) }})
 	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})
@@ -121,10 +121,7 @@ func (a *Agent) Ready(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own := c.ownAddress(id, a.beside)
-	client, err := c.connectBy(ctx, id.ClientURLs[0], func(ctx context.Context, advertised string) (net.Conn, error) {
-		return (&dial.Dialer{}).Dial(ctx, cmp.Or(own, advertised))
-	}, nil)
+	client, err := c.connectToOwn(ctx, id, a.beside, nil)
 	if err != nil {
 		return err
 	}
@@ -136,7 +133,7 @@ func (a *Agent) Ready(ctx context.Context) error {
 	if errors.Is(err, rpctypes.ErrPermissionDenied) || errors.Is(err, rpctypes.ErrUserEmpty) {
 		return nil
 	}
-	return fmt.Errorf("read through %s: %s", cmp.Or(own, id.ClientURLs[0]), why(err))
+	return fmt.Errorf("read through %s: %s", cmp.Or(c.ownAddress(id, a.beside), id.ClientURLs[0]), why(err))
 }
 
 // errSomebodyElse: a shared address led to another member.

@@ -60,7 +60,7 @@ func (o *obstacles) recording(probe func(context.Context) error) func(context.Co
 		err := probe(ctx)
 		o.mutex.Lock()
 		defer o.mutex.Unlock()
-		if err == nil || o.unready == nil || ctx.Err() == nil { // The request's deadline would hide the reason.
+		if err == nil || ctx.Err() == nil { // The request's deadline says nothing about the member.
 			o.unready = err
 		}
 		return err

@@ -149,6 +149,11 @@ func TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered(t *testing.T) {
 	s.settle(3)
 	goesOn(t, w, 20)
 	must(t, w.Stop())
+	for _, pod := range members(t, s.Etcd) { // An agent that cannot check with TLS and authentication would only be slow.
+		if log := kubectl(t, "logs", pod.Name, "-c", "guard"); !strings.Contains(log, "the member is connected") {
+			t.Errorf("the agent of %s has not verified its connections:\n%s", pod.Name, log)
+		}
+	}
 	t.Logf("the longest pause in scaling and upgrading was %s", w.LongestPause())
 
 	startStore(t)
