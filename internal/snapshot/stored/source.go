@@ -30,17 +30,10 @@ type Source struct {
 
 	// size is Standing.Size, once it is known.
 	size int64
-	// reported is the standing that before has received, if any.
-	reported *Standing
 }
 
 // before is what a quorum says by a member of which a snapshot would be of now.
-func (s *Source) before(ctx context.Context) (Quorum, error) {
-	is, err := s.Standing(ctx)
-	if err != nil {
-		return Quorum{}, err
-	}
-	s.size, s.reported = is.Size, &is
+func (s *Source) before(ctx context.Context, is Standing) (Quorum, error) {
 	if err := is.doubt(); err != nil {
 		return Quorum{}, err
 	}
@@ -94,7 +87,6 @@ func responding(ctx context.Context, from []Source) (up []Source, standings map[
 			down = append(down, fmt.Errorf("%s: %w", s.Name, errs[i]))
 			continue
 		}
-		s.size = found[i].Size
 		up = append(up, s)
 		if errs[i] == nil {
 			standings[s.Name] = found[i]

@@ -58,7 +58,7 @@ type Taking struct {
 // name, its time, whose it is, and whether to compress it.
 // The result has a later name if another writer has taken that one.
 func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (snapshot.Meta, error) {
-	var standings map[string]Standing
+	standings := map[string]Standing{}
 	var down failures
 	if t.WithoutQuorum {
 		if from, standings, down = responding(ctx, from); len(from) == 0 {
@@ -67,10 +67,12 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 	}
 	answered := false
 	taken, err := each(ctx, from, func(s Source) (snapshot.Meta, error) {
-		quorum, err := s.before(ctx)
-		if t.WithoutQuorum && s.reported != nil { // The member's first status call may have failed.
-			standings[s.Name] = *s.reported
+		is, err := s.Standing(ctx)
+		if err != nil {
+			return meta, err
 		}
+		standings[s.Name], s.size = is, is.Size // The member's first status call may have failed.
+		quorum, err := s.before(ctx, is)
 		if err != nil {
 			return meta, err
 		}
@@ -86,7 +88,10 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 			return meta, err
 		}
 	}
-	return each(ctx, from, func(s Source) (snapshot.Meta, error) { return t.lone(ctx, meta, s) })
+	return each(ctx, from, func(s Source) (snapshot.Meta, error) {
+		s.size = standings[s.Name].Size
+		return t.lone(ctx, meta, s)
+	})
 }
 
 // fresh stores a source's snapshot if it has all that a quorum had acknowledged before.
