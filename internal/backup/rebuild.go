@@ -99,7 +99,8 @@ func (r Rebuild) checkOrigin(p changes.Point) error {
 	}
 	return fmt.Errorf("the newest state is of an Etcd that did not start with the data of its predecessor, of which %s. "+
 		"For the predecessor's data, use %s and allowOutdated in spec.etcd.restoreFrom, with the objectStore and the identityRef of that "+
-		"EtcdBackup. For the newest state, set spec.etcd.restoreFrom.target.baseSnapshot to %s", missed.extent(), missed.asTarget(), p.Base.Name)
+		"EtcdBackup. Only to give that data up, set spec.etcd.restoreFrom.target.baseSnapshot to %s",
+		missed.extent(), missed.asTarget(), p.Base.Name)
 }
 
 // target is empty for a named snapshot.

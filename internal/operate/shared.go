@@ -30,4 +30,7 @@ func (p *EtcdPlan) addOtherSide(e *v1alpha1.Etcd) {
 	if e.Spec.Etcd != nil && e.Spec.Etcd.BootstrapWithExistingCluster != nil {
 		p.Steps = append(p.Steps, "The migration ends. Remove spec.etcd.bootstrapWithExistingCluster afterwards, also from your saved manifest.")
 	}
+	if e.Spec.Etcd != nil && e.Spec.Etcd.AdditionalAdvertisePeerURLs != nil {
+		p.Steps = append(p.Steps, "Remove spec.etcd.additionalAdvertisePeerURLs afterwards, which restarts the members one at a time.")
+	}
 }

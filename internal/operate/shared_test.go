@@ -24,7 +24,11 @@ func TestPlanSaysWhetherTheOtherSideCanHaveAQuorum(t *testing.T) {
 			m.Reachability = v1alpha1.MemberReachabilityUnknown
 			e.Status.ForeignMembers = append(e.Status.ForeignMembers, m)
 		}
+		e.Spec.Etcd = &v1alpha1.EtcdConfig{AdditionalAdvertisePeerURLs: &v1alpha1.AdditionalPeerURLs{}}
 		p.addOtherSide(e)
+		if !strings.Contains(strings.Join(p.Steps, " "), "Remove spec.etcd.additionalAdvertisePeerURLs") {
+			t.Errorf("the steps leave the additional URLs: %q", p.Steps)
+		}
 		for _, part := range []string{want, "orders-0 (ID b0)", "must be powered off", "COULD NOT CHECK"} {
 			if got := strings.Join(p.Lost, " "); !strings.Contains(got, part) {
 				t.Errorf("the plan lacks %q: %s", part, got)

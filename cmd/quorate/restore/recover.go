@@ -252,14 +252,11 @@ func tellRecovered(w io.Writer, plan *offline.Plan, result running.Result, outpu
 		}, output)
 	case result.Outcome == running.Done:
 		_, err = fmt.Fprintf(w, "etcd of cluster %s is recovered and its members have rejoined (extra wipes: %d). The controller finishes the restore when the Kubernetes API is back: see quorate operation list.\n", plan.Cluster, result.Marker.ExtraWipes)
-		if _, more := fmt.Fprintln(w, workersText); more != nil {
-			err = errors.Join(err, more)
+		undo := "No safety snapshot was taken."
+		if pinned := result.Marker.Pinned; pinned.Undo != "" {
+			undo = strings.TrimSpace(fmt.Sprintf("The data from before the restore is in safety snapshot %s. %s", pinned.Undo, pinned.UndoWarning))
 		}
-		if undo := result.Marker.Pinned.Undo; undo != "" {
-			_, more := fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("The data from before the restore is in safety snapshot %s. %s", undo, result.Marker.Pinned.UndoWarning)))
-			err = errors.Join(err, more)
-		}
-		texts := result.Marker.LeftOutText()
+		texts := append([]string{workersText, undo}, result.Marker.LeftOutText()...)
 		if plan.Afterwards != "" {
 			texts = append(texts, plan.Afterwards)
 		}

@@ -117,7 +117,8 @@ func TestTellRecovered(t *testing.T) {
 	if cli.ExitCode(err) != cli.ExitFailed || err.Error() != "the restore did not complete (paused): cp-a does not answer." || out.Len() != 0 {
 		t.Errorf("%v, %s", err, out.String())
 	}
-	const done = "etcd of cluster prod is recovered and its members have rejoined (extra wipes: 0). The controller finishes the restore when the Kubernetes API is back: see quorate operation list.\n" + workersText + "\n"
+	const done = "etcd of cluster prod is recovered and its members have rejoined (extra wipes: 0). The controller finishes the restore when the Kubernetes API is back: see quorate operation list.\n" +
+		workersText + "\nNo safety snapshot was taken.\n"
 	for afterwards, want := range map[string]string{"": done, "See that a backup leads here.": done + "See that a backup leads here.\n"} {
 		out.Reset()
 		plan.Afterwards = afterwards

@@ -149,5 +149,6 @@ func (v View) isClockSetBack() bool {
 
 // DescribeEarlier introduces the restoreCommand of an earlier Etcd.
 func DescribeEarlier(e v1alpha1.EarlierEtcd) string {
-	return fmt.Sprintf("The object store has data of an earlier Etcd with this name, up to %s (revision %d). To plan its restore, run:", conditions.Time(e.Time.Time), e.Revision)
+	return fmt.Sprintf("The object store has data of an earlier Etcd with this name, up to %s (revision %d). "+
+		"Restoring it discards all writes of the current Etcd. To plan its restore, run:", conditions.Time(e.Time.Time), e.Revision)
 }

@@ -113,7 +113,8 @@ func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (strin
 			"if the node responds, copy its database and use --without-undo): %w", err)
 	}
 	if err != nil {
-		return "", fmt.Errorf("take a safety snapshot (use --without-undo to skip it): %w", err)
+		return "", fmt.Errorf("take a safety snapshot (fix the cause and run the command again, "+
+			"or give up the members' current data with --without-undo): %w", err)
 	}
 	return name, nil
 }

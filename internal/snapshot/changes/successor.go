@@ -70,7 +70,7 @@ func (e *SuccessorError) Error() string {
 		earlier += fmt.Sprintf(" with --revision %d (target.revision) instead of latest", e.EarlierRevision)
 	}
 	return fmt.Sprintf("the newest state, at revision %d, is of a cluster that did not start with the data of its predecessor, which reached revision %d. "+
-		"Name a snapshot with --snapshot, or in a manifest with target.baseSnapshot: %s for the predecessor's data, or %s for the newest state",
+		"Name a snapshot with --snapshot, or in a manifest with target.baseSnapshot: %s for the predecessor's data, or %s to give that data up",
 		e.Revision, e.EarlierRevision, earlier, e.Snapshot)
 }
 
