@@ -43,8 +43,15 @@ func memberPVC(s *state.Observed, pod *corev1.Pod) *corev1.PersistentVolumeClaim
 
 // unboundProblem says why a pod's PVC gets no volume, where neither the scheduler nor a warning event does.
 func unboundProblem(s *state.Observed, pod *corev1.Pod) Problem {
-	if p := whyUnbound(s, memberPVC(s, pod)); p.Text != "" && pod.Spec.NodeName == "" {
+	pvc := memberPVC(s, pod)
+	switch p := whyUnbound(s, pvc); {
+	case pod.Spec.NodeName != "":
+	case p.Text != "":
 		return Problem{afterPodProblem(s, pod, p.Text), p.Remedy}
+	case isUnbound(pvc) && len(pod.Status.Conditions) == 0 && s.Clock.Since(pod.CreationTimestamp.Time) >= StartTimeout:
+		// The scheduler reports nothing while it waits for a volume that it has reserved for an earlier PVC of the same name.
+		return Problem{"the scheduler has not bound its PVC to a volume",
+			"Check that the scheduler is running, and delete the pod. The scheduler usually tries again by itself after ten minutes"}
 	}
 	return Problem{}
 }

@@ -51,6 +51,21 @@ func TestUnboundPVCsAreExplained(t *testing.T) {
 	}
 }
 
+func TestSchedulerThatWaitsForAVolumeIsExplained(t *testing.T) {
+	for age, want := range map[time.Duration]string{0: "", StartTimeout: "the scheduler has not bound its PVC to a volume"} {
+		e, created := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "main"}}, metav1.Now()
+		s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Clock: clocktesting.NewFakeClock(created.Add(age))}
+		s.PVCs = []corev1.PersistentVolumeClaim{{
+			ObjectMeta: metav1.ObjectMeta{Name: s.Names.PVC(1)},
+			Spec:       corev1.PersistentVolumeClaimSpec{StorageClassName: new("local")},
+			Status:     corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimPending},
+		}}
+		if got := memberProblem(s, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Names.Pod(1), CreationTimestamp: created}}); got.Text != want {
+			t.Errorf("after %s: got %+v, want %q", age, got, want)
+		}
+	}
+}
+
 func TestRestoredPVCKeepsItsCauseWithAnotherRemedy(t *testing.T) {
 	missingClass := state.Event{Reason: state.ReasonProvisioningFailed, Note: "class fast not found"}
 	for name, c := range map[string]struct {
