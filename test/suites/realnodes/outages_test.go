@@ -22,7 +22,7 @@ import (
 // recoveries for as long as each outage lasts. Package etcd has more kinds of outage, on fake nodes.
 func TestShortOutages(t *testing.T) {
 	e := orders(t)
-	w, id := written(t, e), kubectl(t, "get", "etcd/orders", "-o", "jsonpath={.status.clusterID}")
+	w, id := written(t, e), kubectl(t, "get", "etcd/orders", "-o", "jsonpath={.status.clusterID}{.status.lineage}")
 	for round := range 4 {
 		began, refused := time.Now(), 0
 		lasts, heal := outage(t, e, round)

@@ -46,7 +46,9 @@ var commands = []string{
 	"label pod POD app.kubernetes.io/instance-", "label pod --all app.kubernetes.io/name=other --overwrite", "label pvc --all app.kubernetes.io/managed-by-",
 	"label pod --all team=N --overwrite", "label pvc data-POD team=N --overwrite",
 
-	"evict POD", "evict POD", "drain NODE --pod-selector=app.kubernetes.io/instance=main --timeout=1s", "drain NODE --pod-selector=app.kubernetes.io/instance=main --timeout=1s --disable-eviction",
+	"evict POD", "evict POD",
+	"drain NODE --pod-selector=app.kubernetes.io/instance=main --delete-emptydir-data --timeout=1s",
+	"drain NODE --pod-selector=app.kubernetes.io/instance=main --delete-emptydir-data --timeout=1s --disable-eviction",
 }
 
 // sendRandomCommand reports whether the command was admitted for at least one object.

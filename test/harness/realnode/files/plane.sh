@@ -18,6 +18,16 @@ N
 while :; do sleep 3600; done   # The control plane runs on the nodes.
 {{- end}}
 
+# If a PVC is recreated while its pod is being scheduled, the scheduler waits out its bind timeout, by default ten minutes.
+cat >scheduler.yaml <<EOF
+apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+clientConnection: {kubeconfig: admin.kubeconfig}
+leaderElection: {leaderElect: false}
+profiles:
+  - pluginConfig: [{name: VolumeBinding, args: {bindTimeoutSeconds: 120}}]
+EOF
+
 while :; do
   # etcd has the ports and the certificates that kubeadm gives it.
   etcd --name={{.Name}} --data-dir=etcd --unsafe-no-fsync --initial-cluster={{.Name}}=https://{{.PlaneHost}}:2380 \
@@ -40,7 +50,7 @@ while :; do
   until kubectl --kubeconfig=admin.kubeconfig get --raw /readyz >/dev/null 2>&1; do sleep 0.5; done
   kube-controller-manager --kubeconfig=admin.kubeconfig --root-ca-file=ca.crt --leader-elect=false \
     --service-account-private-key-file=accounts.key --use-service-account-credentials >>kube-controller-manager.log 2>&1 &
-  kube-scheduler --kubeconfig=admin.kubeconfig --leader-elect=false >>kube-scheduler.log 2>&1 &
+  kube-scheduler --config=scheduler.yaml >>kube-scheduler.log 2>&1 &
   jobs -p >running
   wait -n || :
   [ -e stopped ]   # Without one of them there is no control plane, unless StopControlPlane has ended them.
