@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -88,4 +89,19 @@ func ScaleOperation(s *state.Observed) string {
 	default:
 		return fmt.Sprintf("Scaling out from %d to %d members.", op.From, op.To)
 	}
+}
+
+// StartingPod names a pod whose agent has just started and is not ready yet, or is empty. The pod's member may be healthy
+// already, but neither the PDB nor admission counts it.
+func StartingPod(s *state.Observed) string {
+	for _, pod := range s.Pods {
+		sidecar, since := statusOf(pod.Status.ContainerStatuses, render.GuardContainer), pod.CreationTimestamp
+		if sidecar.State.Running != nil {
+			since = sidecar.State.Running.StartedAt
+		}
+		if sidecar.Name != "" && !sidecar.Ready && s.Clock.Since(since.Time) < StartTimeout {
+			return pod.Name
+		}
+	}
+	return ""
 }

@@ -150,6 +150,10 @@ func (r *Reconciler) FinishScaleOperation(ctx context.Context) error {
 	if !guard.Ended(s.Recorded(), s.Progress()) {
 		return nil
 	}
+	if name := diagnose.StartingPod(s); op.Type == v1alpha1.ScaleOut && name != "" {
+		r.Out.Await("Waiting for pod " + name + " to become ready.")
+		return nil
+	}
 	if op.Type == v1alpha1.ScaleOut && s.JoiningSource() != nil {
 		r.Out.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, true, v1alpha1.ReasonJoined, "All members have joined the existing cluster as voters.")
 	}
