@@ -206,6 +206,14 @@ func TestMembersThatServeNoReadsAreUnhealthy(t *testing.T) {
 	}
 }
 
+func TestWrongVotersAdviseNoRestartThatCostsTheQuorum(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	l.diskOf(2).frozenPod = l.pod(2).UID
+	l.reportFromAgents(map[string]any{"wrongVoters": true})
+	l.reconcileOnly(65)
+	l.wantStatus("Do not restart the pod yet", "repair main-2 first")
+}
+
 func TestFailedCheckOfTheVotersDoesNotPass(t *testing.T) {
 	l := healthyLifeWithTLS(t)
 	check, unchecked := l.unchanged(0, 1, 2), map[string]any{"votersUnchecked": "permission denied"}

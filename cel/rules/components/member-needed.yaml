@@ -16,14 +16,15 @@ live:
 # [value].map(name, ...)[0] gives a value a name.
 #
 # A restart is the deletion of a pod whose PVC stays. It is allowed for a pod that is not ready, which
-# also covers a lost quorum. The exception is a healthy voter whose agent delays the readiness until it is
-# connected to all voters; a ready pod shows that there is a quorum to lose.
+# also covers a lost quorum. The exception is a pod that its agent keeps unready although the status has
+# its member as healthy, as while the member connects to the other voters. A ready pod shows
+# that there is a quorum to lose.
 #
 # An Etcd of one or two members can never spare a voter, so
 # there it is enough that the other voter is available.
 #
 # A voter is available if its pod is ready, and neither its pod nor its PVC is being deleted. The
-# status can lag behind the pods, so it only ever makes a voter unavailable. If it reports nobody as
+# status can lag behind the pods, so it only ever makes another voter unavailable. If it reports nobody as
 # healthy, the manager may be unable to reach etcd, and restarts are judged by the pods alone.
 #
 # The foreign voters of a shared cluster have no pod here, and may have the names of this Etcd's pods.

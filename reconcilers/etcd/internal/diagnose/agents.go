@@ -104,7 +104,7 @@ func Voters(s *state.Observed) (reason, message string) {
 	for i := range s.SetReplicas() {
 		if pod := s.Pod(i); pod != nil && correctionFailure(pod) != "" {
 			return v1alpha1.ReasonCorrectionFailed, Sentences("The agent of "+pod.Name+" could not protect it from the wrong voters of etcd 3.6: "+correctionFailure(pod),
-				cmp.Or(restartHold(s), "Restart the pod, so that the agent tries again ("+restartCommand(s, i)+")"))
+				cmp.Or(restartHold(s, i), "Restart the pod, so that the agent tries again ("+restartCommand(s, i)+")"))
 		}
 	}
 	if runsAffectedRelease(s) && isReleaseUnknown(s) {
@@ -124,8 +124,8 @@ func votersRemedy(s *state.Observed, ordinal int) string {
 	failure := correctionFailure(s.Pod(ordinal))
 	replace := "replace the member while one with the right voters leads, because its successor copies the leader's (" + ReplaceCommand(s.Names, ordinal) + ")"
 	switch {
-	case restartHold(s) != "":
-		return restartHold(s)
+	case restartHold(s, ordinal) != "":
+		return restartHold(s, ordinal)
 	case !runsAffectedRelease(s):
 		return "Quorate corrects the voters only for etcd 3.6, so " + replace
 	case isReleaseUnknown(s):
@@ -136,10 +136,16 @@ func votersRemedy(s *state.Observed, ordinal int) string {
 	return "Restart the pod, so that its agent corrects them (" + restartCommand(s, ordinal) + ")"
 }
 
-// restartHold replaces the advice to stop a member while that could overwrite the only good copy. Otherwise it is empty.
-func restartHold(s *state.Observed) string {
+// restartHold replaces the advice to stop a member while that could overwrite the only good copy, or cost the quorum.
+// Otherwise it is empty.
+func restartHold(s *state.Observed, ordinal int) string {
 	if s.Etcd.Status.Repair.DataDisputed {
 		return "Choose the data to keep first, and do not stop the member until all members have the same data"
+	}
+	if m, listed := s.Member(ordinal); listed {
+		if safe, why := guard.MayRestart(s.View.Members, m.ID); !safe {
+			return "Do not restart the pod yet, because " + why
+		}
 	}
 	return ""
 }
