@@ -69,13 +69,15 @@ func (e *SuccessorError) Error() string {
 	if e.sharesSource {
 		earlier += fmt.Sprintf(" with --revision %d (target.revision) instead of latest", e.EarlierRevision)
 	}
-	purpose := "to give that data up"
+	const advice = "Name a snapshot with --snapshot, or in a manifest with target.baseSnapshot"
 	if e.MayContinue {
-		purpose = "if etcd has kept its data and only the backup's writer has changed"
+		return fmt.Sprintf("the newest state, at revision %d, is from another writer than the backup up to revision %d. "+
+			"%s: %s if etcd has kept its data, or %s only if etcd was emptied when the writer changed",
+			e.Revision, e.EarlierRevision, advice, e.Snapshot, earlier)
 	}
-	return fmt.Sprintf("the newest state, at revision %d, is of a cluster that did not start with the data of its predecessor, which reached revision %d. "+
-		"Name a snapshot with --snapshot, or in a manifest with target.baseSnapshot: %s for the predecessor's data, or %s %s",
-		e.Revision, e.EarlierRevision, earlier, e.Snapshot, purpose)
+	return fmt.Sprintf("the newest state, at revision %d, is of a cluster that did not start with the data of its predecessor, "+
+		"which reached revision %d. %s: %s for the predecessor's data, or %s to give that data up",
+		e.Revision, e.EarlierRevision, advice, earlier, e.Snapshot)
 }
 
 // Is implements errors.Is.
