@@ -199,7 +199,7 @@ func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation
 	op, facts, undo := o.Operation, work.Facts, ""
 	if !op.Spec.EtcdRestore.WithoutUndo {
 		if undo, err = p.Undo(ctx, o); err != nil {
-			return nil, fmt.Errorf("take a safety snapshot (set withoutUndo to skip it): %w", err)
+			return nil, fmt.Errorf("take a safety snapshot (withoutUndo skips it, and gives up the current data): %w", err)
 		}
 	}
 	m, err := work.Stage(ctx, undo, ptr.Deref(facts.Latest(), restore.Probe{}).Revision)

@@ -149,7 +149,7 @@ func TestRefused(t *testing.T) {
 		{"another one under its name", func(b *bench) { b.worker.inspection.Sum = "sha256:other" },
 			"The snapshot cannot be restored: " + shot + " does not match its metadata: its checksum is sha256:other, expected sha256:" + strings.Repeat("b", 64)},
 		{"no way back", func(b *bench) { b.undo = errors.New("nobody gives one") },
-			"take a safety snapshot (set withoutUndo to skip it): nobody gives one"},
+			"take a safety snapshot (withoutUndo skips it, and gives up the current data): nobody gives one"},
 		{"lock lost", func(b *bench) { b.broken["lock"] = errors.New("the lock was lost") }, "the lock was lost"},
 		{"bundle broken", func(b *bench) { b.broken["bundle"] = talos.ErrBundle }, talos.ErrBundle.Error()},
 		{"another order before it", func(b *bench) {
