@@ -123,9 +123,9 @@ func Voters(s *state.Observed) (reason, message string) {
 func votersRemedy(s *state.Observed, ordinal int) string {
 	failure := correctionFailure(s.Pod(ordinal))
 	replace := "replace the member while one with the right voters leads, because its successor copies the leader's (" + ReplaceCommand(s.Names, ordinal) + ")"
-	switch {
-	case restartHold(s, ordinal) != "":
-		return restartHold(s, ordinal)
+	switch hold := restartHold(s, ordinal); {
+	case hold != "":
+		return hold
 	case !runsAffectedRelease(s):
 		return "Quorate corrects the voters only for etcd 3.6, so " + replace
 	case isReleaseUnknown(s):
