@@ -68,23 +68,11 @@ func (a *Actor) RestartObstacle(ctx context.Context, pod *corev1.Pod) *Obstacle 
 	if !own || a.mayStopAll {
 		return nil
 	}
-	if isNeededBySharedCluster(a.state, ordinal) {
+	if state.IsNeededBySharedCluster(a.state, ordinal) {
 		return &Obstacle{Text: "Waiting to restart pod " + pod.Name + ", because the shared cluster could lose its quorum if the other side " +
 			"evicted a pod meanwhile. Repair the unhealthy voters, or finish or cancel the migration."}
 	}
 	return a.obstacle(ctx, "restart pod "+pod.Name, ordinal, a.state.HasTerminatingPVC(ordinal))
-}
-
-// isNeededBySharedCluster counts the voters as the PDB does. One or two members could then never restart, so
-// they do while all voters are healthy, as in a cluster of their own.
-func isNeededBySharedCluster(s *state.Observed, ordinal int) bool {
-	if m, _ := s.Member(ordinal); !m.Healthy || !m.Started || m.Learner {
-		return false
-	}
-	if all := guard.CountOf(s.View.Members); s.Replicas() <= 2 && all.Healthy == all.Voters {
-		return false
-	}
-	return guard.CountOf(s.OwnMembers(0)).Healthy <= state.OwnVotersNeeded(s)
 }
 
 // CheckRestart reports the obstacle, and returns ErrNoSuccessor, if a pod must not be restarted now.

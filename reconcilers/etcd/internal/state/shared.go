@@ -32,6 +32,18 @@ func OwnVotersNeeded(s *Observed) int {
 	return guard.OwnVotersNeeded(own, foreign.Voters, foreign.Healthy)
 }
 
+// IsNeededBySharedCluster reports whether a member must not restart, counting the voters as the PDB does. One or two
+// members could then never restart, so they do while all voters are healthy, as in a cluster of their own.
+func IsNeededBySharedCluster(s *Observed, ordinal int) bool {
+	if m, _ := s.Member(ordinal); !m.Healthy || !m.Started || m.Learner {
+		return false
+	}
+	if all := guard.CountOf(s.View.Members); s.Replicas() <= 2 && all.Healthy == all.Voters {
+		return false
+	}
+	return guard.CountOf(s.OwnMembers(0)).Healthy <= OwnVotersNeeded(s)
+}
+
 // Source returns spec.etcd.bootstrapWithExistingCluster, unless a restore or a recovery has replaced the cluster
 // that the Etcd had joined. The source is then another cluster, which must have no effect if it returns.
 func Source(s *Observed) *v1alpha1.BootstrapWithExistingCluster {
