@@ -69,8 +69,7 @@ func (a *Actor) RestartObstacle(ctx context.Context, pod *corev1.Pod) *Obstacle 
 		return nil
 	}
 	if state.IsNeededBySharedCluster(a.state, ordinal) {
-		return &Obstacle{Text: "Waiting to restart pod " + pod.Name + ", because the shared cluster could lose its quorum if the other side " +
-			"evicted a pod meanwhile. Repair the unhealthy voters, or finish or cancel the migration."}
+		return &Obstacle{Text: "Waiting to restart pod " + pod.Name + ", because " + state.SharedClusterRisk + "."}
 	}
 	return a.obstacle(ctx, "restart pod "+pod.Name, ordinal, a.state.HasTerminatingPVC(ordinal))
 }

@@ -148,8 +148,7 @@ func restartHold(s *state.Observed, ordinal int) string {
 		}
 	}
 	if state.IsNeededBySharedCluster(s, ordinal) {
-		return "Do not restart the pod yet, because the shared cluster could lose its quorum if the other side evicted a pod meanwhile. " +
-			"Repair the unhealthy voters, or finish or cancel the migration"
+		return "Do not restart the pod yet, because " + state.SharedClusterRisk
 	}
 	return ""
 }

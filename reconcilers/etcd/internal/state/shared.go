@@ -32,6 +32,10 @@ func OwnVotersNeeded(s *Observed) int {
 	return guard.OwnVotersNeeded(own, foreign.Voters, foreign.Healthy)
 }
 
+// SharedClusterRisk explains why a member for which IsNeededBySharedCluster is true must not restart. It follows "because".
+const SharedClusterRisk = "the shared cluster could lose its quorum if the other side evicted a pod meanwhile. " +
+	"Repair the unhealthy voters, or finish or cancel the migration"
+
 // IsNeededBySharedCluster reports whether a member must not restart, counting the voters as the PDB does. One or two
 // members could then never restart, so they do while all voters are healthy, as in a cluster of their own.
 func IsNeededBySharedCluster(s *Observed, ordinal int) bool {
