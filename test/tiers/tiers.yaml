@@ -200,7 +200,7 @@ packages:
     ci: [TestCopiedDisk, TestDatabaseWithoutWAL, TestPowerFailure, TestPredecessorsDisks]
     minutes: 6
 
-  - {path: test/suites/parity, default: long, minutes: 3, alone: {TestLayersAgree: 8}}
+  - {path: test/suites/parity, default: long, minutes: 3, alone: {TestLayersAgree: 10}}
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 3}
   - path: test/suites/snapshots
     default: long
