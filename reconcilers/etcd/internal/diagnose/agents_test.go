@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -14,8 +15,8 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Four of six voters would remain, but admission also requires a majority of the Etcd's own three.
-func TestRestartIsNotAdvisedIfASharedClusterNeedsTheMember(t *testing.T) {
+// migrationSource returns an Etcd of three healthy voters, which three others have joined.
+func migrationSource() *state.Observed {
 	e := &v1alpha1.Etcd{
 		ObjectMeta: metav1.ObjectMeta{Name: "main"},
 		Spec:       v1alpha1.EtcdSpec{Replicas: new(int32(3)), Etcd: &v1alpha1.EtcdConfig{}},
@@ -26,9 +27,16 @@ func TestRestartIsNotAdvisedIfASharedClusterNeedsTheMember(t *testing.T) {
 		if i < 3 {
 			slot := render.Slot(s.Names, i)
 			m.Name, m.PeerURLs = slot.Name, slot.PeerURLs
+			s.Pods = append(s.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Names.Pod(i)}})
 		}
 		s.View.Members = append(s.View.Members, m)
 	}
+	return s
+}
+
+// Four of six voters would remain, but admission also requires a majority of the Etcd's own three.
+func TestRestartIsNotAdvisedIfASharedClusterNeedsTheMember(t *testing.T) {
+	s := migrationSource()
 	if hold := restartHold(s, 0); hold != "" {
 		t.Errorf("got %q while all voters are healthy, want no hold", hold)
 	}
@@ -38,5 +46,20 @@ func TestRestartIsNotAdvisedIfASharedClusterNeedsTheMember(t *testing.T) {
 	}
 	if hold := restartHold(s, 2); hold != "" {
 		t.Errorf("got %q for the member that is down, want no hold", hold)
+	}
+}
+
+// A source replaces no member, so the command would only cost the shared cluster a voter.
+func TestReplacementIsNotAdvisedToAMigrationSource(t *testing.T) {
+	for name, advise := range map[string]func(*state.Observed, int) string{"another class": howToReplace, "wrong voters": votersRemedy} {
+		s := migrationSource()
+		command := ReplaceCommand(s.Names, 0)
+		if advice := advise(s, 0); strings.Contains(advice, command) || !strings.Contains(advice, "cancel the migration") {
+			t.Errorf("%s: got %q during a migration, want the advice to end the migration instead of the command", name, advice)
+		}
+		s.View.Members = s.View.Members[:3]
+		if advice := advise(s, 0); !strings.Contains(advice, command) {
+			t.Errorf("%s: got %q without a migration, want the command", name, advice)
+		}
 	}
 }

@@ -134,14 +134,19 @@ func ReplaceCommand(n render.Names, ordinal int) string {
 	return shell.Command("kubectl", "delete", "-n", n.Etcd.Namespace, "pvc/"+n.PVC(ordinal), "pod/"+n.Pod(ordinal))
 }
 
-// ReplaceHold takes the place of any advice with ReplaceCommand while admission refuses that command. Otherwise it is empty.
+// ReplaceHold takes the place of any advice with ReplaceCommand while admission refuses that command, or while no
+// member could join in the deleted one's place. Otherwise it is empty.
 func ReplaceHold(s *state.Observed, ordinal int) string {
-	if m, listed := s.Member(ordinal); !listed || !s.MayHaveOnlyGoodCopy(m) {
-		return ""
+	keep := "Do not delete PVC " + s.Names.PVC(ordinal)
+	if m, listed := s.Member(ordinal); listed && s.MayHaveOnlyGoodCopy(m) {
+		hold := keep + " while the members have different data, because it may have the only good copy."
+		if s.AwaitsDataChoice() {
+			hold += " Choose the data to keep first."
+		}
+		return hold
 	}
-	hold := "Do not delete PVC " + s.Names.PVC(ordinal) + " while the members have different data, because it may have the only good copy."
-	if s.AwaitsDataChoice() {
-		hold += " Choose the data to keep first."
+	if s.IsMigrationSource() {
+		return keep + " until you finish or cancel the migration, because a source Etcd replaces no member."
 	}
-	return hold
+	return ""
 }

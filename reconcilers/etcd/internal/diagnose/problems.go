@@ -275,7 +275,7 @@ func IsStranded(s *state.Observed, ordinal int) bool {
 
 // strandedRemedy gives the command for the first stranded member that the cluster is waiting for, or is empty.
 func strandedRemedy(s *state.Observed) string {
-	if s.IsMigrationSource() || s.AwaitsDataChoice() { // No member could join in its place.
+	if s.AwaitsDataChoice() { // No member could join in its place.
 		return ""
 	}
 	for i := range s.Replicas() {
