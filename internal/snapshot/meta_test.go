@@ -100,6 +100,10 @@ func TestBadMeta(t *testing.T) {
 		{"newer", `{"schema": 3, "size": "of another kind"}`, ErrNewerMeta, "the snapshot's metadata was written by a newer version of Quorate: schema 3, but this version supports up to 2; upgrade Quorate"},
 		{"no schema", `{"name": "etcd-20300102T140405Z.snapshot.age",` + rest + `}`, ErrMeta, "the snapshot's metadata cannot be read: the schema field is missing"},
 		{"no name", `{"schema": 1, "name": "../x",` + rest + `}`, ErrMeta, `the snapshot's metadata cannot be read: "../x" is not a valid snapshot name`},
+		{
+			"long name", `{"schema": 1, "name": "` + strings.Repeat("x", 60_000) + `",` + rest + `}`, ErrMeta,
+			`the snapshot's metadata cannot be read: "` + strings.Repeat("x", 100) + `" is not a valid snapshot name`,
+		},
 		{"no sums", `{"schema": 1, "name": "etcd-20300102T140405Z.snapshot.age"}`, ErrMeta, "the snapshot's metadata cannot be read: the checksums or sizes of etcd-20300102T140405Z.snapshot.age are missing"},
 		{"large", strings.Repeat(" ", maxMeta+1), ErrMeta, "the snapshot's metadata cannot be read: 1048577 bytes exceed the limit of 1048576"},
 	} {
