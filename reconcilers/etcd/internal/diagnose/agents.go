@@ -124,7 +124,7 @@ func votersRemedy(s *state.Observed, ordinal int) string {
 	failure := correctionFailure(s.Pod(ordinal))
 	replace := "replace the member while one with the right voters leads, because its successor copies the leader's (" + ReplaceCommand(s.Names, ordinal) + ")"
 	if s.IsMigrationSource() {
-		replace = "replace the member after you finish or cancel the migration"
+		replace = "the member must be replaced while one with the right voters leads. " + strings.TrimSuffix(sourceReplacesNoMember, ".")
 	}
 	switch hold := restartHold(s, ordinal); {
 	case hold != "":

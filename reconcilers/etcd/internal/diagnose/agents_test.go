@@ -51,15 +51,27 @@ func TestRestartIsNotAdvisedIfASharedClusterNeedsTheMember(t *testing.T) {
 
 // A source replaces no member, so the command would only cost the shared cluster a voter.
 func TestReplacementIsNotAdvisedToAMigrationSource(t *testing.T) {
-	for name, advise := range map[string]func(*state.Observed, int) string{"another class": howToReplace, "wrong voters": votersRemedy} {
-		s := migrationSource()
-		command := ReplaceCommand(s.Names, 0)
-		if advice := advise(s, 0); strings.Contains(advice, command) || !strings.Contains(advice, "cancel the migration") {
-			t.Errorf("%s: got %q during a migration, want the advice to end the migration instead of the command", name, advice)
-		}
-		s.View.Members = s.View.Members[:3]
-		if advice := advise(s, 0); !strings.Contains(advice, command) {
-			t.Errorf("%s: got %q without a migration, want the command", name, advice)
-		}
+	const command = "pvc/data-main-0 pod/main-0"
+	for _, tt := range []struct {
+		name   string
+		advise func(*state.Observed, int) string
+		usual  string
+	}{
+		{"another class", howToReplace, command},
+		{"wrong voters", votersRemedy, command},
+		{"a Terminating PVC", func(s *state.Observed, _ int) string { return TerminatingPVCs(s) }, "Quorate replaces these members"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := migrationSource()
+			// The other members may also have been added by hand, so there may be no migration to end.
+			advice := tt.advise(s, 0)
+			if strings.Contains(advice, tt.usual) || !strings.Contains(advice, "migration") || !strings.Contains(advice, "etcdctl member remove") {
+				t.Errorf("got %q beside foreign members, want both ways to end that state instead of %q", advice, tt.usual)
+			}
+			s.View.Members = s.View.Members[:3]
+			if advice := tt.advise(s, 0); !strings.Contains(advice, tt.usual) {
+				t.Errorf("got %q without foreign members, want %q", advice, tt.usual)
+			}
+		})
 	}
 }

@@ -134,6 +134,10 @@ func ReplaceCommand(n render.Names, ordinal int) string {
 	return shell.Command("kubectl", "delete", "-n", n.Etcd.Namespace, "pvc/"+n.PVC(ordinal), "pod/"+n.Pod(ordinal))
 }
 
+// sourceReplacesNoMember names both remedies, because a member that was added by hand also makes an Etcd a migration source.
+const sourceReplacesNoMember = "Quorate replaces no member while the cluster has members that are not this Etcd's. " +
+	"Finish or cancel the migration, or remove a member that was added by mistake with etcdctl member remove."
+
 // ReplaceHold takes the place of any advice with ReplaceCommand while admission refuses that command, or while no
 // member could join in the deleted one's place. Otherwise it is empty.
 func ReplaceHold(s *state.Observed, ordinal int) string {
@@ -146,7 +150,7 @@ func ReplaceHold(s *state.Observed, ordinal int) string {
 		return hold
 	}
 	if s.IsMigrationSource() {
-		return keep + " until you finish or cancel the migration, because a source Etcd replaces no member."
+		return keep + " yet. " + sourceReplacesNoMember
 	}
 	return ""
 }

@@ -47,6 +47,8 @@ func TerminatingPVCs(s *state.Observed) string {
 		next = "Members cannot be replaced without a quorum. Quorate retains the PersistentVolumes that hold data, so a recovery can use them."
 	case s.Replicas() == 0:
 		next = fmt.Sprintf("To have these members replaced before the Etcd hibernates, set spec.replicas back to %d.", s.Recorded().Size())
+	case s.IsMigrationSource():
+		next = sourceReplacesNoMember
 	case guard.CountOf(s.View.Members).Voters == 1 && !s.IsScalingOut():
 		next = "The only member cannot be replaced. Add members, and Quorate replaces it: " +
 			shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, "--replicas=3")
@@ -147,7 +149,7 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 }
 
 func howToReplace(s *state.Observed, ordinal int) string {
-	if n := s.Replicas(); guard.Quorum(n) == n {
+	if n := s.Replicas(); guard.Quorum(n) == n && !s.IsMigrationSource() {
 		return "To replace a PVC, scale out to three members first, because it may hold the only copy of the data."
 	}
 	if hold := ReplaceHold(s, ordinal); hold != "" {
