@@ -1,5 +1,5 @@
 id: only-good-copy
-doc: While the members have different data, the ready pod and the PVC of a member that may have the only good copy cannot be deleted.
+doc: While the members have different data, the serving pod and the PVC of a member that may have the only good copy cannot be deleted.
 resources: [v1/pods, v1/persistentvolumeclaims]
 operations: [DELETE]
 live:
@@ -13,7 +13,8 @@ live:
 # [value].map(name, ...)[0] gives a value a name.
 #
 # A member that falls behind during a restart receives the leader's database. A pod that is down is
-# falling behind already, so it can be deleted unless its PVC would go with it.
+# falling behind already, so it can be deleted unless its PVC would go with it. A pod is not down if its agent
+# keeps it unready although the status has its member as healthy, as while the member connects to the other voters.
 #
 # Once the annotation has chosen a group, the members of the other groups are free. The controller's
 # counterpart of this rule is MayHaveOnlyGoodCopy.
@@ -23,6 +24,9 @@ expression: |
   || has(oldSelf.metadata.deletionTimestamp)
   || (oldSelf.kind == 'Pod'
     ? !oldSelf.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True')
+      && !(oldSelf.status.?containerStatuses.orValue([]).exists(c, c.name == 'guard' && !c.ready)
+        && live.etcd.status.?members.orValue([]).exists(m, m.name == oldSelf.metadata.name && m.healthy
+          && !live.etcd.status.?foreignMembers.orValue([]).exists(f, f.id == m.id)))
       && !live.pvcs.exists(c, c.metadata.name == 'data-' + oldSelf.metadata.name && has(c.metadata.deletionTimestamp))
     : oldSelf.status.phase != 'Bound')
   || [live.etcd.status.repair].map(repair,

@@ -2,6 +2,7 @@ rule: only-good-copy
 x-status:
 - &up {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'True'}]}
 - &down {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'False'}]}
+- &connecting {<<: *down, containerStatuses: [{name: etcd, ready: true}, {name: guard, ready: false}]}
 x-members:
 - &m0 {id: a0, name: orders-0, role: voter, healthy: true}
 - &m1 {id: a1, name: orders-1, role: voter, healthy: true}
@@ -42,6 +43,26 @@ cases:
 - {name: a Terminating pod by force, old: {metadata: {deletionTimestamp: *now}}, expect: allow}
 - {name: a pod that is down, old: {status: *down}, live: {pvcs: [*c0, *c1, *c2, *c3]}, expect: allow}
 - {name: a pod that has no status yet, old: {status: {conditions: null}}, expect: allow}
+- {name: a healthy member that its agent keeps unready, old: {status: *connecting}, expect: deny}
+- name: an unhealthy member that its agent keeps unready
+  old: {status: *connecting}
+  live: {etcd: {status: {members: [{<<: *m0, healthy: false}, *m1, *m2]}}}
+  expect: allow
+- name: only a foreign member with the name of an unready pod is healthy
+  old: {status: *connecting}
+  live:
+    etcd:
+      status:
+        members: [{<<: *m0, healthy: false}, *m1, *m2, {<<: *m0, id: b0}]
+        foreignMembers: &foreign [{id: b0, role: voter, reachability: Reachable}]
+  expect: allow
+- name: a healthy member with an unready pod beside a foreign member
+  old: {status: *connecting}
+  live: {etcd: {status: {foreignMembers: *foreign}}}
+  expect: deny
+- name: a pod that a user's sidecar keeps unready
+  old: {status: {<<: *down, containerStatuses: [{name: guard, ready: true}, {name: proxy, ready: false}]}}
+  expect: allow
 - name: a pod that is down and holds its Terminating PVC
   old: {status: *down}
   live: {pvcs: [{metadata: {name: data-orders-0, deletionTimestamp: *now}}, *c1, *c2]}
