@@ -260,6 +260,14 @@ func TestWhenALostMemberIsReplaced(t *testing.T) {
 		"a failed check":               {given(exit(agent.CauseCheckFailed), lastUnlisted), ""},
 		"a voter's pod cannot run":     {given(memberDown(2), neverRan), ""},
 	}.check(t, func(l *life, f *features) string { return l.effectsOf(f.membership.ReplaceLostMembers) })
+
+	boundaryCases[bool]{
+		"deleting a copied volume is advised": {given(exit(agent.CauseCopiedVolume)), true},
+		"that advice during a dispute":        {given(exit(agent.CauseCopiedVolume), inDispute), false},
+	}.check(t, func(_ *life, f *features) bool {
+		noError(t, f.membership.ReplaceLostMembers(t.Context()))
+		return strings.Contains(f.membership.Out.Failures[0].Text, "delete PVC data-main-2 and the pod")
+	})
 }
 
 func TestWhenAMemberIsRepaired(t *testing.T) {

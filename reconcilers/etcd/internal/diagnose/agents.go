@@ -153,7 +153,29 @@ func restartHold(s *state.Observed, ordinal int) string {
 	if state.IsNeededBySharedCluster(s, ordinal) {
 		return "Do not restart the pod yet, because " + state.SharedClusterRisk
 	}
+	if names := awaitedVoters(s, ordinal); len(names) > 0 {
+		return "Do not restart the pod yet, because these members have an unready pod, or a Terminating pod or PVC: " + strings.Join(names, ", ")
+	}
 	return ""
+}
+
+// awaitedVoters names the healthy voters that the rule member-needed does not count, if a member cannot restart without them.
+func awaitedVoters(s *state.Observed, ordinal int) (names []string) {
+	if m, _ := s.Member(ordinal); !m.Healthy || m.Learner || !s.HasReadyPod() {
+		return nil
+	}
+	for i := range s.SetReplicas() {
+		pod := s.Pod(i)
+		isAvailable := pod != nil && conditions.IsPodReady(pod) && pod.DeletionTimestamp.IsZero() && !s.HasTerminatingPVC(i)
+		if m, _ := s.Member(i); i != ordinal && m.Healthy && !m.Learner && !isAvailable {
+			names = append(names, s.Names.Pod(i))
+		}
+	}
+	all, own := guard.CountOf(s.View.Members), guard.CountOf(s.OwnMembers(0))
+	if all.Healthy-len(names) > all.Quorum && own.Healthy-len(names) > own.Quorum {
+		return nil
+	}
+	return names
 }
 
 func versionRemedy(s *state.Observed) string {

@@ -4,13 +4,17 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -21,13 +25,15 @@ func migrationSource() *state.Observed {
 		ObjectMeta: metav1.ObjectMeta{Name: "main"},
 		Spec:       v1alpha1.EtcdSpec{Replicas: new(int32(3)), Etcd: &v1alpha1.EtcdConfig{}},
 	}
-	s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, View: &etcdclient.View{}}
+	s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, View: &etcdclient.View{}, Clock: clocktesting.NewFakeClock(time.Now())}
+	s.Set = &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Replicas: e.Spec.Replicas}}
+	ready := corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
 	for i := range 6 {
 		m := guard.Member{ID: uint64(i + 1), Name: fmt.Sprint("foreign-", i), Started: true, Healthy: true}
 		if i < 3 {
 			slot := render.Slot(s.Names, i)
 			m.Name, m.PeerURLs = slot.Name, slot.PeerURLs
-			s.Pods = append(s.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Names.Pod(i)}})
+			s.Pods = append(s.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: s.Names.Pod(i)}, Status: ready})
 		}
 		s.View.Members = append(s.View.Members, m)
 	}
@@ -49,6 +55,69 @@ func TestRestartIsNotAdvisedIfASharedClusterNeedsTheMember(t *testing.T) {
 	}
 }
 
+// The member that was restarted before is healthy at once, but admission counts it only when its pod is ready.
+func TestRestartIsNotAdvisedWhileAnotherVoterIsUnavailable(t *testing.T) {
+	for name, harm := range map[string]func(*state.Observed){
+		"an unready pod":    func(s *state.Observed) { s.Pods[0].Status.Conditions = nil },
+		"a Terminating pod": func(s *state.Observed) { s.Pods[0].DeletionTimestamp = new(s.Now()) },
+		"a Terminating PVC": func(s *state.Observed) {
+			s.PVCs = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: s.Names.PVC(0), DeletionTimestamp: new(s.Now())}}}
+			s.PVCs[0].Status.Phase = corev1.ClaimBound
+		},
+	} {
+		for _, voters := range []int{3, 6} {
+			s := migrationSource()
+			s.View.Members = s.View.Members[:voters]
+			harm(s)
+			if hold := restartHold(s, 1); !strings.Contains(hold, "main-0") {
+				t.Errorf("%s among %d voters: got %q, want a hold that names main-0", name, voters, hold)
+			}
+			if hold := restartHold(s, 0); hold != "" {
+				t.Errorf("%s among %d voters: got %q for that member itself, want no hold", name, voters, hold)
+			}
+		}
+	}
+}
+
+// copiedVolumeRemedy returns the remedy for a pod whose agent has refused its volume.
+func copiedVolumeRemedy(s *state.Observed, ordinal int) string {
+	pod := s.Pod(ordinal)
+	exit := &corev1.ContainerStateTerminated{ExitCode: 1, Message: string(agent.CauseCopiedVolume) + ": the disk is of another member"}
+	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{
+		{Name: render.PrepareContainer, State: corev1.ContainerState{Terminated: exit}},
+	}
+	return PodProblem(s, pod).Remedy
+}
+
+func TestDeletionIsNotAdvisedDuringADispute(t *testing.T) {
+	remedies := map[string]func(*state.Observed, int) string{"another class": howToReplace, "a copied volume": copiedVolumeRemedy}
+	for name, advise := range remedies {
+		s := migrationSource()
+		s.View.Members, s.Etcd.Spec.Replicas = s.View.Members[:2], new(int32(2))
+		s.Etcd.Status.Repair.DataDisputed = true
+		if advice := advise(s, 0); !strings.Contains(advice, "Choose the data to keep first") {
+			t.Errorf("%s: got %q, want the advice to end the dispute", name, advice)
+		}
+		s.View = nil
+		if advice := advise(s, 0); !strings.Contains(advice, "Do not delete PVC data-main-0") {
+			t.Errorf("%s: got %q without a quorum, want the advice to keep the PVC", name, advice)
+		}
+	}
+}
+
+func TestMigrationSourceGetsRemediesUntilItsMembersLeave(t *testing.T) {
+	s := migrationSource()
+	remedy := copiedVolumeRemedy(s, 0)
+	s.View.Members[0].Healthy = false
+	if got := DescribeUnhealthy(s); !strings.Contains(got, remedy) {
+		t.Errorf("got %q for a listed member, want the remedy %q", got, remedy)
+	}
+	s.View.Members = s.View.Members[1:]
+	if got := DescribeUnhealthy(s); strings.Contains(got, remedy) {
+		t.Errorf("got %q for a member that has left, want no remedy", got)
+	}
+}
+
 // A source replaces no member, so the command would only cost the shared cluster a voter.
 func TestReplacementIsNotAdvisedToAMigrationSource(t *testing.T) {
 	const command = "pvc/data-main-0 pod/main-0"
@@ -59,6 +128,8 @@ func TestReplacementIsNotAdvisedToAMigrationSource(t *testing.T) {
 	}{
 		{"another class", howToReplace, command},
 		{"wrong voters", votersRemedy, command},
+		{"a damaged disk", CrashRemedy, command},
+		{"a copied volume", copiedVolumeRemedy, "delete both"},
 		{"a Terminating PVC", func(s *state.Observed, _ int) string { return TerminatingPVCs(s) }, "Quorate replaces these members"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -54,7 +54,8 @@ func DescribeUnhealthy(s *state.Observed) string {
 		return ""
 	}
 	_, remedies := Problems(s)
-	if s.IsMigrationSource() { // The pod of a member that was migrated away crashes, and that needs no remedy.
+	// The pod of a member that was migrated away crashes, and that needs no remedy.
+	if s.IsMigrationSource() && len(s.OwnMembers(0)) < s.SetReplicas() {
 		remedies = nil
 	}
 	return Sentences(strings.Join(unhealthy, "; "), Sentences(remedies...))

@@ -134,15 +134,16 @@ func ReplaceCommand(n render.Names, ordinal int) string {
 	return shell.Command("kubectl", "delete", "-n", n.Etcd.Namespace, "pvc/"+n.PVC(ordinal), "pod/"+n.Pod(ordinal))
 }
 
-// sourceReplacesNoMember names both remedies, because a member that was added by hand also makes an Etcd a migration source.
+// sourceReplacesNoMember names both remedies, because a member that was added by hand also makes an Etcd a migration source,
+// and because a voter that is down can block both the joins and the removals of a migration.
 const sourceReplacesNoMember = "Quorate replaces no member while the cluster has members that are not this Etcd's. " +
-	"Finish or cancel the migration, or remove a member that was added by mistake with etcdctl member remove."
+	"Finish or cancel the migration. If a member is lost for good or was added by mistake, remove it with etcdctl member remove."
 
 // ReplaceHold takes the place of any advice with ReplaceCommand while admission refuses that command, or while no
 // member could join in the deleted one's place. Otherwise it is empty.
 func ReplaceHold(s *state.Observed, ordinal int) string {
 	keep := "Do not delete PVC " + s.Names.PVC(ordinal)
-	if m, listed := s.Member(ordinal); listed && s.MayHaveOnlyGoodCopy(m) {
+	if m, listed := s.Member(ordinal); listed && s.MayHaveOnlyGoodCopy(m) || s.View == nil && s.Etcd.Status.Repair.DataDisputed {
 		hold := keep + " while the members have different data, because it may have the only good copy."
 		if s.AwaitsDataChoice() {
 			hold += " Choose the data to keep first."

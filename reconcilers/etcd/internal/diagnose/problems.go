@@ -34,7 +34,7 @@ func PodProblem(s *state.Observed, pod *corev1.Pod) Problem {
 		return Problem{"pod cannot be scheduled: " + rejected.Message, schedulingRemedy(s, pod)}
 	}
 	if result := AgentResult(pod); result.Text != "" {
-		return Problem{WithoutIDs(result.Text), agentRemedy(s, result.Cause)}
+		return Problem{WithoutIDs(result.Text), agentRemedy(s, pod, result.Cause)}
 	}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if isCrashLooping(s, pod, c) {
@@ -173,7 +173,7 @@ func CrashRemedy(s *state.Observed, ordinal int) string {
 
 // agentRemedy is for when the controller cannot replace the member. The other causes go away by
 // themselves, or their message has the remedy.
-func agentRemedy(s *state.Observed, cause agent.Cause) string {
+func agentRemedy(s *state.Observed, pod *corev1.Pod, cause agent.Cause) string {
 	switch cause {
 	case agent.CauseDiskLost:
 		if s.View != nil || s.Etcd.Status.RecoveryCommand != "" { // With a quorum, the member is replaced. NextStep explains the command.
@@ -181,6 +181,10 @@ func agentRemedy(s *state.Observed, cause agent.Cause) string {
 		}
 		return lostDataRemedy
 	case agent.CauseOtherCluster, agent.CauseCopiedVolume, agent.CauseCheckFailed:
+		ordinal, _ := s.Names.Ordinal(pod.Name)
+		if hold := ReplaceHold(s, ordinal); hold != "" {
+			return hold
+		}
 		return "The volume may hold the only copy of some data. If you do not need the data, annotate the pod and its PVC with " +
 			v1alpha1.AnnotationSkipProtection + "=true, and delete both"
 	case agent.CauseOldEntries:

@@ -149,11 +149,11 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 }
 
 func howToReplace(s *state.Observed, ordinal int) string {
-	if n := s.Replicas(); guard.Quorum(n) == n && !s.IsMigrationSource() {
-		return "To replace a PVC, scale out to three members first, because it may hold the only copy of the data."
-	}
 	if hold := ReplaceHold(s, ordinal); hold != "" {
 		return hold
+	}
+	if n := s.Replicas(); guard.Quorum(n) == n {
+		return "To replace a PVC, scale out to three members first, because it may hold the only copy of the data."
 	}
 	return fmt.Sprintf("Replace one member at a time, while the Etcd is Ready: %s.", ReplaceCommand(s.Names, ordinal))
 }
