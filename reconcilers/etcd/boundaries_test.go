@@ -261,9 +261,15 @@ func TestWhenALostMemberIsReplaced(t *testing.T) {
 		"a voter's pod cannot run":     {given(memberDown(2), neverRan), ""},
 	}.check(t, func(l *life, f *features) string { return l.effectsOf(f.membership.ReplaceLostMembers) })
 
+	sameData := func(_ *life, s *state.Observed) {
+		ids := []v1alpha1.HexID{etcdclient.FormatID(s.View.Members[0].ID), etcdclient.FormatID(s.View.Members[2].ID)}
+		s.Etcd.Status.Repair.DataGroups = []v1alpha1.DataGroup{{Members: ids}}
+	}
 	boundaryCases[bool]{
 		"deleting a copied volume is advised": {given(exit(agent.CauseCopiedVolume)), true},
 		"that advice during a dispute":        {given(exit(agent.CauseCopiedVolume), inDispute), false},
+		"only it has the chosen data":         {given(exit(agent.CauseCopiedVolume), dataChosen(2)), false},
+		"a healthy member has that data too":  {given(exit(agent.CauseCopiedVolume), sameData, dataChosen(2)), true},
 	}.check(t, func(_ *life, f *features) bool {
 		noError(t, f.membership.ReplaceLostMembers(t.Context()))
 		return strings.Contains(f.membership.Out.Failures[0].Text, "delete PVC data-main-2 and the pod")

@@ -154,14 +154,16 @@ func restartHold(s *state.Observed, ordinal int) string {
 		return "Do not restart the pod yet, because " + state.SharedClusterRisk
 	}
 	if names := awaitedVoters(s, ordinal); len(names) > 0 {
-		return "Do not restart the pod yet, because these members have an unready pod, or a Terminating pod or PVC: " + strings.Join(names, ", ")
+		return "Do not restart the pod yet, because these members have an unready pod, or a Terminating pod or PVC: " +
+			strings.Join(names, ", ")
 	}
 	return ""
 }
 
-// awaitedVoters names the healthy voters that the rule member-needed does not count, if a member cannot restart without them.
+// awaitedVoters names the healthy voters that the rule member-needed does not count, if a ready pod cannot restart without them.
+// Unready pods would wait for each other, so they are left to that rule.
 func awaitedVoters(s *state.Observed, ordinal int) (names []string) {
-	if m, _ := s.Member(ordinal); !m.Healthy || m.Learner || !s.HasReadyPod() {
+	if m, _ := s.Member(ordinal); !m.Healthy || m.Learner || !conditions.IsPodReady(s.Pod(ordinal)) {
 		return nil
 	}
 	for i := range s.SetReplicas() {

@@ -75,6 +75,10 @@ func TestRestartIsNotAdvisedWhileAnotherVoterIsUnavailable(t *testing.T) {
 			if hold := restartHold(s, 0); hold != "" {
 				t.Errorf("%s among %d voters: got %q for that member itself, want no hold", name, voters, hold)
 			}
+			s.Pods[1].Status.Conditions = nil
+			if hold := restartHold(s, 1); hold != "" {
+				t.Errorf("%s among %d voters: got %q for an unready pod, want no hold", name, voters, hold)
+			}
 		}
 	}
 }
@@ -99,7 +103,7 @@ func TestDeletionIsNotAdvisedDuringADispute(t *testing.T) {
 			t.Errorf("%s: got %q, want the advice to end the dispute", name, advice)
 		}
 		s.View = nil
-		if advice := advise(s, 0); !strings.Contains(advice, "Do not delete PVC data-main-0") {
+		if advice := advise(s, 0); !strings.Contains(advice, "only good copy. Bring the quorum back first") {
 			t.Errorf("%s: got %q without a quorum, want the advice to keep the PVC", name, advice)
 		}
 	}

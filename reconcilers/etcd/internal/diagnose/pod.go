@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/member/agent"
@@ -145,7 +146,10 @@ func ReplaceHold(s *state.Observed, ordinal int) string {
 	keep := "Do not delete PVC " + s.Names.PVC(ordinal)
 	if m, listed := s.Member(ordinal); listed && s.MayHaveOnlyGoodCopy(m) || s.View == nil && s.Etcd.Status.Repair.DataDisputed {
 		hold := keep + " while the members have different data, because it may have the only good copy."
-		if s.AwaitsDataChoice() {
+		switch {
+		case s.View == nil:
+			hold += " Bring the quorum back first."
+		case s.AwaitsDataChoice():
 			hold += " Choose the data to keep first."
 		}
 		return hold
@@ -154,4 +158,14 @@ func ReplaceHold(s *state.Observed, ordinal int) string {
 		return keep + " yet. " + sourceReplacesNoMember
 	}
 	return ""
+}
+
+// RefusedVolumeHold is ReplaceHold for a volume that the agent has refused. Its member cannot return by itself, and a dispute
+// may not end without that member, so the hold ends once a healthy voter has the chosen data.
+func RefusedVolumeHold(s *state.Observed, ordinal int) string {
+	hasGoodCopy := func(m guard.Member) bool { return m.Healthy && !m.Learner && s.MayBeCopied(m) }
+	if !s.IsMigrationSource() && slices.ContainsFunc(s.OwnMembers(0), hasGoodCopy) {
+		return ""
+	}
+	return ReplaceHold(s, ordinal)
 }

@@ -53,9 +53,10 @@ func (r *Reconciler) replaceIfLost(ctx context.Context, ordinal int) error {
 			return r.removeLost(ctx, m, "its data was lost")
 		}
 	case result.Cause == agent.CauseOtherCluster, result.Cause == agent.CauseCopiedVolume, result.Cause == agent.CauseCheckFailed:
-		advice := cmp.Or(diagnose.ReplaceHold(s, ordinal),
+		advice := cmp.Or(diagnose.RefusedVolumeHold(s, ordinal),
 			"Its volume may hold the only copy of some data. If you do not need the data, delete PVC "+s.Names.PVC(ordinal)+" and the pod.")
-		r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("Member %s cannot start: %s. %s", pod.Name, diagnose.WithoutIDs(result.Text), advice))
+		r.Out.Fail(v1alpha1.ErrReplaceMember,
+			fmt.Sprintf("Member %s cannot start: %s. %s", pod.Name, diagnose.WithoutIDs(result.Text), advice))
 	case diagnose.IsPrepared(pod) && !listed:
 		return r.restartRemoved(ctx, ordinal)
 	case listed && m.Learner && s.Clock.Since(pod.CreationTimestamp.Time) >= r.LearnerGrace && !hasEverRun(pod):
