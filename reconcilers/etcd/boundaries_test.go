@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -265,14 +266,15 @@ func TestWhenALostMemberIsReplaced(t *testing.T) {
 		ids := []v1alpha1.HexID{etcdclient.FormatID(s.View.Members[0].ID), etcdclient.FormatID(s.View.Members[2].ID)}
 		s.Etcd.Status.Repair.DataGroups = []v1alpha1.DataGroup{{Members: ids}}
 	}
-	boundaryCases[bool]{
-		"deleting a copied volume is advised": {given(exit(agent.CauseCopiedVolume)), true},
-		"that advice during a dispute":        {given(exit(agent.CauseCopiedVolume), inDispute), false},
-		"only it has the chosen data":         {given(exit(agent.CauseCopiedVolume), dataChosen(2)), false},
-		"a healthy member has that data too":  {given(exit(agent.CauseCopiedVolume), sameData, dataChosen(2)), true},
-	}.check(t, func(_ *life, f *features) bool {
+	copied := exit(agent.CauseCopiedVolume)
+	boundaryCases[string]{
+		"the advice for a copied volume":     {given(copied), "data, delete PVC"},
+		"that advice during a dispute":       {given(copied, inDispute), "Do not delete PVC"},
+		"only it has the chosen data":        {given(copied, dataChosen(2)), "Do not delete PVC"},
+		"a healthy member has that data too": {given(copied, sameData, dataChosen(2)), "skip-protection"},
+	}.check(t, func(_ *life, f *features) string {
 		noError(t, f.membership.ReplaceLostMembers(t.Context()))
-		return strings.Contains(f.membership.Out.Failures[0].Text, "delete PVC data-main-2 and the pod")
+		return regexp.MustCompile("(data,|Do not) delete PVC|skip-protection").FindString(f.membership.Out.Failures[0].Text)
 	})
 }
 

@@ -160,9 +160,9 @@ func ReplaceHold(s *state.Observed, ordinal int) string {
 	return ""
 }
 
-// RefusedVolumeHold is ReplaceHold for a volume that the agent has refused. Its member cannot return by itself, and a dispute
+// refusedVolumeHold is ReplaceHold for a volume that the agent has refused. Its member cannot return by itself, and a dispute
 // may not end without that member, so the hold ends once a healthy voter has the chosen data.
-func RefusedVolumeHold(s *state.Observed, ordinal int) string {
+func refusedVolumeHold(s *state.Observed, ordinal int) string {
 	hasGoodCopy := func(m guard.Member) bool { return m.Healthy && !m.Learner && s.MayBeCopied(m) }
 	if !s.IsMigrationSource() && slices.ContainsFunc(s.OwnMembers(0), hasGoodCopy) {
 		return ""

@@ -182,7 +182,7 @@ func agentRemedy(s *state.Observed, pod *corev1.Pod, cause agent.Cause) string {
 		return lostDataRemedy
 	case agent.CauseOtherCluster, agent.CauseCopiedVolume, agent.CauseCheckFailed:
 		ordinal, _ := s.Names.Ordinal(pod.Name)
-		if hold := RefusedVolumeHold(s, ordinal); hold != "" {
+		if hold := refusedVolumeHold(s, ordinal); hold != "" {
 			return hold
 		}
 		return "The volume may hold the only copy of some data. If you do not need the data, annotate the pod and its PVC with " +

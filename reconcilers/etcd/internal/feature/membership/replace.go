@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -53,8 +52,11 @@ func (r *Reconciler) replaceIfLost(ctx context.Context, ordinal int) error {
 			return r.removeLost(ctx, m, "its data was lost")
 		}
 	case result.Cause == agent.CauseOtherCluster, result.Cause == agent.CauseCopiedVolume, result.Cause == agent.CauseCheckFailed:
-		advice := cmp.Or(diagnose.RefusedVolumeHold(s, ordinal),
-			"Its volume may hold the only copy of some data. If you do not need the data, delete PVC "+s.Names.PVC(ordinal)+" and the pod.")
+		advice := "Its volume may hold the only copy of some data. If you do not need the data, delete PVC " +
+			s.Names.PVC(ordinal) + " and the pod."
+		if s.MayHaveOnlyGoodCopy(m) { // Admission refuses that deletion.
+			advice = diagnose.Sentences(diagnose.PodProblem(s, pod).Remedy)
+		}
 		r.Out.Fail(v1alpha1.ErrReplaceMember,
 			fmt.Sprintf("Member %s cannot start: %s. %s", pod.Name, diagnose.WithoutIDs(result.Text), advice))
 	case diagnose.IsPrepared(pod) && !listed:
