@@ -183,6 +183,21 @@ func without(entries []Entry, isLeftOut func(Entry) bool) []Entry {
 	return slices.DeleteFunc(slices.Clone(entries), isLeftOut)
 }
 
+// DisputesFrom returns the disputes with saved versions since the members last agreed before a time, oldest first. A dispute
+// begins again whenever a member changes sides, and only its first snapshots may have a version that was overwritten later.
+func (c Catalog) DisputesFrom(since time.Time) (disputes []time.Time) {
+	for _, e := range c.Taken {
+		if !e.DataDisputed && e.Time.Before(since) {
+			break
+		}
+		if dispute, isVersion := e.Dispute(); isVersion {
+			disputes = append(disputes, dispute)
+		}
+	}
+	slices.SortFunc(disputes, time.Time.Compare)
+	return slices.CompactFunc(disputes, time.Time.Equal)
+}
+
 // SavedVersions returns the snapshots of a dispute's versions, oldest first.
 func (c Catalog) SavedVersions(dispute time.Time) (saved []Entry) {
 	for _, e := range slices.Backward(c.Taken) {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -66,16 +68,20 @@ func (c *etcdSubject) VersionMembers(ctx context.Context, ids []string, meta *sn
 // report sets VersionsSaved during a dispute, and until the loss of a version is acknowledged.
 func (c *etcdSubject) report(f frame, catalog *backup.Catalog) {
 	var descriptions []string
-	if c.etcd != nil { // A dispute that continues after an overwrite has a new time.
-		for _, dispute := range slices.CompactFunc([]time.Time{c.etcd.Status.Repair.OverwrittenDispute.Time, c.etcd.Status.Repair.DisputedSince.Time}, time.Time.Equal) {
-			if saved := catalog.SavedVersions(dispute); len(saved) > 0 {
-				descriptions = append(descriptions, describeVersions(c.object, dispute, saved))
+	repair := cmp.Or(c.etcd, &v1alpha1.Etcd{}).Status.Repair
+	if since := cmp.Or(repair.OverwrittenDispute, repair.DisputedSince); !since.IsZero() {
+		for _, dispute := range catalog.DisputesFrom(since.Time) {
+			text := describeVersions(c.object, dispute, catalog.SavedVersions(dispute))
+			if dispute.Unix() == repair.DisputedSince.Unix() { // Only these snapshots match the commands that choose the data.
+				descriptions = slices.Insert(descriptions, 0, text)
+				continue
 			}
+			descriptions = append(descriptions,
+				"These snapshots are from the disagreement at "+conditions.Time(dispute)+", and their members may have other data now: "+text)
 		}
 	}
 	if len(descriptions) > 0 {
-		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed,
-			strings.Join(descriptions, " After a version was overwritten: "))
+		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, strings.Join(descriptions, " "))
 	} else {
 		f.RemoveConditions(v1alpha1.ConditionVersionsSaved)
 	}

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -69,6 +70,12 @@ func (w *disputeWorld) versionsSaved() string {
 	return ""
 }
 
+// asEarlier returns how a message about the current dispute must read once that dispute has ended.
+func (w *disputeWorld) asEarlier(message string) string {
+	since := conditions.Time(w.etcd.Status.Repair.DisputedSince.Time)
+	return "These snapshots are from the disagreement at " + since + ", and their members may have other data now: " + message
+}
+
 func TestEachVersionIsSavedOncePerDispute(t *testing.T) {
 	duringDispute(t, func(w *disputeWorld) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
@@ -111,7 +118,7 @@ func TestNewestSnapshotFollowsTheDispute(t *testing.T) {
 func TestVersionsOutlastAnOverwrite(t *testing.T) {
 	duringDispute(t, func(w *disputeWorld) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
-		during := w.versionsSaved()
+		during := w.asEarlier(w.versionsSaved())
 		w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: w.etcd.Status.Repair.DisputedSince}
 		w.wantSnapshotsOf("cp-1", "cp-2") // The data that is left must not become the default snapshot at once.
 		w.write(24 * time.Hour)
@@ -136,6 +143,31 @@ func TestRenewedDisputeNamesTheLostVersion(t *testing.T) {
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2")
 		if got := w.versionsSaved(); !strings.Contains(got, earlier) || !strings.Contains(got, w.get().Status.Snapshots[0].Name) {
 			t.Errorf("got %q, want the newest snapshot and %q", got, earlier)
+		}
+	})
+}
+
+// The members of a version are overwritten one after the other. The first renews the dispute, and the second has the leader's
+// data before its next snapshot, so only the first snapshots still differ.
+func TestGradualOverwriteNamesTheFirstSnapshots(t *testing.T) {
+	duringDispute(t, func(w *disputeWorld) {
+		w.wantSnapshotsOf("cp-1", "cp-2")
+		first := w.asEarlier(w.versionsSaved())
+		w.beginDispute()
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2")
+		if got := w.versionsSaved(); !strings.HasPrefix(got, "Snapshot ") || !strings.HasSuffix(got, first) {
+			t.Errorf("got %q in the renewed dispute, want the current versions and then %q", got, first)
+		}
+		w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: w.etcd.Status.Repair.DisputedSince}
+		w.write(24 * time.Hour)
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2", "cp-1+cp-2")
+		if got := w.versionsSaved(); !strings.HasPrefix(got, first) {
+			t.Errorf("got %q after the overwrite, want it to begin with %q", got, first)
+		}
+		w.beginDispute()
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2", "cp-1+cp-2", "cp-1", "cp-2")
+		if got := w.versionsSaved(); strings.Count(got, "quorate backup diff") != 1 || strings.Contains(got, first) {
+			t.Errorf("got %q in an unrelated dispute, want only its own snapshots", got)
 		}
 	})
 }

@@ -47,13 +47,14 @@ func TestDrainsWaitDuringADispute(t *testing.T) {
 kind: EtcdBackup
 metadata: {name: journal}
 spec: {etcdRef: {name: journal}, schedule: "@weekly", `+strings.Replace(store, "store.default.svc", address, 1)+`}`, "apply", "-f", "-")
-	wantDifference := func() {
+	wantDifference := func(after string) {
 		t.Helper()
-		if out := typeLine(t, printedCommand(t, e, `"(quorate backup diff [^"]+)"`)); !strings.Contains(out, "0 deleted, 1 changed, 0 added") || !strings.Contains(out, "canary") {
+		out := typeLine(t, printedCommand(t, e, after+`[^"]*"(quorate backup diff [^"]+)"`))
+		if !strings.Contains(out, "0 deleted, 1 changed, 0 added") || !strings.Contains(out, "canary") {
 			t.Errorf("the difference is not the canary: %s", out)
 		}
 	}
-	wantDifference()
+	wantDifference("has the data of")
 
 	// The override frees only the pod that has it.
 	skipProtection(t, e, "pod/"+good[0])
@@ -71,9 +72,13 @@ spec: {etcdRef: {name: journal}, schedule: "@weekly", `+strings.Replace(store, "
 	if snapshots := kubectl(t, "get", "etcdbackup/journal", "-o", "jsonpath={.status.snapshots[*].name}"); len(strings.Fields(snapshots)) != 2 {
 		t.Errorf("want one snapshot of each version, got %s", snapshots)
 	}
-	kubectl(t, "uncordon", nodes[0], nodes[1])
+	// The first member to return renews the dispute, whose new snapshots must not hide the one with the good value.
+	const earlier = "These snapshots are from the disagreement at"
+	kubectl(t, "uncordon", nodes[0])
+	awaitStatus(t, e, limit, earlier)
+	kubectl(t, "uncordon", nodes[1])
 	awaitStatus(t, e, limit, "ERR_DATA_OVERWRITTEN")
-	wantDifference()
+	wantDifference(earlier)
 	typeLine(t, printedCommand(t, e, `"(kubectl annotate [^"]+acknowledge-overwrite[^"]+)"`))
 	must(t, e.WaitSettled(within(t, limit), 5))
 	kubectl(t, "wait", "--for=jsonpath={.status.disruptionsAllowed}=2", "--timeout=1m", "pdb/"+e.Name)
