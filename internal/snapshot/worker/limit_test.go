@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -44,13 +45,17 @@ func TestAChildEndsWithItsParent(t *testing.T) {
 
 // A child that would need more memory than it may dies, and nobody else.
 func TestLimitOfMemory(t *testing.T) {
+	path := snapshotOf(t, many(20_000))
+	_, err := (&snapshot.Worker{}).Inspect(t.Context(), path)
+	must(t, err)
 	w := &snapshot.Worker{Limits: snapshot.Limits{Memory: 1 << 20}}
-	_, err := w.Inspect(t.Context(), snapshotOf(t, many(20_000)))
+	_, err = w.Inspect(t.Context(), path)
 	if !errors.Is(err, snapshot.ErrWorker) && !errors.Is(err, snapshot.ErrDamaged) {
 		t.Fatalf("got %v", err)
 	}
-	// Go's runtime says so, or falls over the mapping that it did not get.
-	if text := err.Error(); !strings.Contains(text, "memory") && !strings.Contains(text, "the worker process crashed while reading it: ") {
+	// Go's runtime says so, or falls over the mapping that it did not get. The limit is below what the runtime
+	// already has, so that can happen before the snapshot is open.
+	if !regexp.MustCompile("memory|SIGSEGV|the worker process crashed while reading it: ").MatchString(err.Error()) {
 		t.Errorf("got %v, want how the child died", err)
 	}
 }
