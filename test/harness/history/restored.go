@@ -14,8 +14,10 @@ import (
 
 // CheckRestored restores three members from a snapshot with the release's etcdutl, in dir. They must serve the
 // keys and leases of a revision, and have equal hashes after more writes, a compaction and a restart of one.
-// Unless exactTTLs is set, a lease may also have the lifetime of one that was not recorded.
-func (h *History) CheckRestored(ctx context.Context, release etcdcluster.Release, dir, path string, revision int64, exactTTLs bool) (err error) {
+// As many leases as the build of the snapshot has reported as unknown may have the lifetime that it has reported.
+func (h *History) CheckRestored(
+	ctx context.Context, release etcdcluster.Release, dir, path string, revision int64, built snapshot.Inspection,
+) (err error) {
 	cluster, err := etcdcluster.New(etcdcluster.Options{Dir: dir, Release: release, Token: "restored", Flags: []string{"--unsafe-no-fsync"}})
 	if err != nil {
 		return err
@@ -38,7 +40,7 @@ func (h *History) CheckRestored(ctx context.Context, release etcdcluster.Release
 		return err
 	}
 	defer func() { _ = c.Close() }() // Closing reports only that its context ended.
-	if err := h.checkServed(ctx, c, revision, exactTTLs); err != nil {
+	if err := h.checkServed(ctx, c, revision, built); err != nil {
 		return err
 	}
 	last, err := writeMore(ctx, c)
@@ -52,7 +54,7 @@ func (h *History) CheckRestored(ctx context.Context, release etcdcluster.Release
 	return equalHashes(ctx, c, members, last)
 }
 
-func (h *History) checkServed(ctx context.Context, c *clientv3.Client, revision int64, exactTTLs bool) error {
+func (h *History) checkServed(ctx context.Context, c *clientv3.Client, revision int64, built snapshot.Inspection) error {
 	all, err := c.Get(ctx, "", clientv3.WithPrefix())
 	if err != nil {
 		return err
@@ -71,8 +73,13 @@ func (h *History) checkServed(ctx context.Context, c *clientv3.Client, revision 
 		if err != nil {
 			return err
 		}
-		if len(lease.Keys) != count || lease.GrantedTTL != h.TTLs[id] && (exactTTLs || lease.GrantedTTL != snapshot.UnknownLeaseTTL) {
-			return fmt.Errorf("lease %x has %d keys and %d seconds, want %d and %d", id, len(lease.Keys), lease.GrantedTTL, count, h.TTLs[id])
+		want := h.TTLs[id]
+		if lease.GrantedTTL != want && built.UnknownLeases > 0 {
+			want = built.UnknownLeaseTTL
+			built.UnknownLeases--
+		}
+		if len(lease.Keys) != count || lease.GrantedTTL != want {
+			return fmt.Errorf("lease %x has %d keys and %d seconds, want %d and %d", id, len(lease.Keys), lease.GrantedTTL, count, want)
 		}
 	}
 	// etcd takes a key's next version from its index, which it has built by counting the records.

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
@@ -151,7 +152,7 @@ func TestRestoredPartsServeTheirLeases(t *testing.T) {
 	must(t, err)
 	path, erase, err := r.archive.Open(r.ctx, p)
 	must(t, err)
-	must(t, errors.Join(r.history.CheckRestored(r.ctx, releases[0], t.TempDir(), path, parts.Revision, true), erase()))
+	must(t, errors.Join(r.history.CheckRestored(r.ctx, releases[0], t.TempDir(), path, parts.Revision, snapshot.Inspection{}), erase()))
 }
 
 // leasesIn returns the lifetime of each lease in a snapshot.

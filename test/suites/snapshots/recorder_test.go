@@ -281,7 +281,7 @@ func (r *recorded) checkRanges(release etcdcluster.Release, lost map[int64]bool)
 		must(t, err)
 		must(t, r.history.CheckFile(r.ctx, w, f.Path, revision))
 		if revision == r.history.Revision {
-			must(t, r.history.CheckRestored(r.ctx, release, t.TempDir(), f.Path, revision, false))
+			must(t, r.history.CheckRestored(r.ctx, release, t.TempDir(), f.Path, revision, f.Inspection))
 		}
 		must(t, f.Erase())
 		replayed += min(len(p.Segments), 1)

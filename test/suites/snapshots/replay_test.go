@@ -62,19 +62,19 @@ func TestEveryRevisionIsRebuilt(t *testing.T) {
 				}
 				switch revision {
 				case r.history.Revision / 2:
-					must(t, r.history.CheckRestored(ctx, release, t.TempDir(), rewound.Path, revision, true))
+					must(t, r.history.CheckRestored(ctx, release, t.TempDir(), rewound.Path, revision, snapshot.Inspection{}))
 				case r.history.Revision - 1:
 					shrunk := filepath.Join(t.TempDir(), "shrunk")
 					_, err := r.worker.Shrink(ctx, replayed.Path, shrunk)
 					must(t, err)
 					_, err = r.worker.Reseal(ctx, shrunk, shrunk+".resealed", bump)
 					must(t, err)
-					must(t, r.history.CheckRestored(ctx, release, t.TempDir(), shrunk, revision, true))
+					must(t, r.history.CheckRestored(ctx, release, t.TempDir(), shrunk, revision, snapshot.Inspection{}))
 				case r.history.Revision:
 					resealed := filepath.Join(t.TempDir(), "resealed")
 					_, err := r.worker.Reseal(ctx, replayed.Path, resealed, bump)
 					must(t, err)
-					must(t, r.history.CheckRestored(ctx, release, t.TempDir(), replayed.Path, revision, true))
+					must(t, r.history.CheckRestored(ctx, release, t.TempDir(), replayed.Path, revision, snapshot.Inspection{}))
 				}
 				must(t, errors.Join(replayed.Erase(), rewound.Erase()))
 			}
