@@ -109,7 +109,7 @@ func (k *Keeper) Roots() (*x509.CertPool, error) {
 
 // Run keeps the certificates until the context ends. It reads both objects at
 // every poll, so it needs no watch and no right to list Secrets; failures are
-// logged and repeated after 1 s, doubling to the poll interval.
+// logged and repeated after 1 s, doubling to the poll interval at most.
 func (k *Keeper) Run(ctx context.Context) error {
 	retry := k.newRetry()
 	for ctx.Err() == nil {
@@ -131,8 +131,13 @@ func (k *Keeper) Run(ctx context.Context) error {
 	return nil
 }
 
+// renewalAttempts is how often a failing renewal is tried before the leaf expires. A policy may have
+// only two polls in that time, which a few lost calls would use up.
+const renewalAttempts = 100
+
 func (k *Keeper) newRetry() *wait.Backoff {
-	return &wait.Backoff{Duration: time.Second, Factor: 2, Jitter: 0.2, Steps: math.MaxInt32, Cap: k.Policy.Poll}
+	longest := min(k.Policy.Poll, max(k.Policy.LeafLifetime/3/renewalAttempts, time.Second))
+	return &wait.Backoff{Duration: time.Second, Factor: 2, Jitter: 0.2, Steps: math.MaxInt32, Cap: longest}
 }
 
 // maxSteps is more than any rotation takes at once.
