@@ -45,11 +45,8 @@ func (c *Catalogue) sort() {
 	})
 }
 
-// Mentions reports whether the rule's expression uses a variable, such as oldSelf.
-func (r *Rule) Mentions(variable string) bool {
-	idents, _ := uses(r.Expression) // Compiling the rule reports a syntax error.
-	return mentions(idents, variable)
-}
+// Mentions reports whether the rule's expression uses an identifier such as oldSelf, also through its variables.
+func (r *Rule) Mentions(variable string) bool { return mentions(r.usesOf(r.Expression), variable) }
 
 // RunsOn gives the operations that the rule is judged on, the default filled in.
 func (r *Rule) RunsOn() []Operation {

@@ -35,13 +35,12 @@ func WebhookCondition(c *Catalogue) (string, error) {
 
 // updateClauses returns expressions of which one is true if the rule could refuse an update.
 func (r *Rule) updateClauses() (clauses []string, _ error) {
-	idents, err := uses(r.Expression)
-	if err != nil {
+	if _, err := parse(r.Expression); err != nil {
 		return nil, err
 	}
 	// Such a rule refuses an object that is invalid already, whatever the update changes. Only
 	// a CRD rule on a node that is unchanged lets it pass.
-	if !mentions(idents, oldSelfVar) && (!r.In(LayerCRD) || r.Path == "") {
+	if !r.Mentions(oldSelfVar) && (!r.In(LayerCRD) || r.Path == "") {
 		for _, resource := range r.AppliesTo() {
 			clauses = append(clauses, fmt.Sprintf("request.resource.resource == %q", resource))
 		}
@@ -50,7 +49,7 @@ func (r *Rule) updateClauses() (clauses []string, _ error) {
 	if r.Path != "" {
 		return []string{differs(strings.Split(r.Path, "."))}, nil
 	}
-	expressions := []string{r.Expression}
+	expressions := r.DecidingExpressions()
 	for _, read := range r.Live {
 		if read.Name != "" {
 			expressions = append(expressions, read.Name)

@@ -26,7 +26,7 @@ func compileExpression(env *celgo.Env, expression string, want ...*celgo.Type) (
 	if issues.Err() != nil {
 		return nil, nil, issues.Err()
 	}
-	if !slices.ContainsFunc(want, checked.OutputType().IsExactType) {
+	if len(want) > 0 && !slices.ContainsFunc(want, checked.OutputType().IsExactType) {
 		return nil, nil, fmt.Errorf("%w: want %s, got %s", ErrExpressionType, want[0], checked.OutputType())
 	}
 	program, err := env.Program(checked,

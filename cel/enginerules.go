@@ -1,6 +1,7 @@
 package cel
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -8,13 +9,14 @@ import (
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/interpreter"
+	celconfig "k8s.io/apiserver/pkg/apis/cel"
 )
 
 // ErrUnknownRule says that the engine judges no rule of that ID.
 var ErrUnknownRule = errors.New("unknown rule")
 
 // WithRule gives an engine in which the rule of the same ID, which must be there,
-// has another expression or message. Only that rule is compiled; all else is
+// has another expression, message or variables. Only that rule is compiled; all else is
 // shared. Its resource, path, layers and binding stay those of the engine's rule.
 func (e *Engine) WithRule(r *Rule) (*Engine, error) {
 	if e.rulesWith(r.ID) == nil {
@@ -128,8 +130,7 @@ func (e *Engine) RuleEnv(id string) (*celgo.Env, error) {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownRule, id)
 	}
 	if i := rules.gate(id); i >= 0 {
-		env, _, err := rules.gates[i].rule.gateEnvs()
-		return env, err
+		return rules.gates[i].env, nil
 	}
 	n, i, tree := rules.find(id)
 	return n.compiler.env(tree.rules[n.index][i].optional)
@@ -189,7 +190,8 @@ func (e *Engine) evaluations(id string, r *Request) ([]evaluation, error) {
 		if !rules.gates[i].applies(r, false) {
 			return nil, nil
 		}
-		return []evaluation{{rules.vars(r, version).of(rules.gates[i]), rules.gates[i].rule.Path}}, nil
+		vars := rules.vars(r, version).of(context.Background(), rules.gates[i], new(uint64(celconfig.RuntimeCELCostBudget)))
+		return []evaluation{{vars, rules.gates[i].rule.Path}}, nil
 	}
 	if r.Operation == Delete {
 		return nil, nil

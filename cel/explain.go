@@ -81,6 +81,7 @@ func (e *Engine) Explain(ctx context.Context, ruleID string, r *Request) (*Expla
 	}
 	out := &Explanation{Source: x.text(x.root), Value: notJudged}
 	for _, evaluation := range evaluations {
+		x.given, x.shown = evaluation.vars, map[string]bool{}
 		run := x.node(x.root, evaluation.vars)
 		run.Field = evaluation.field
 		run.decide()
@@ -105,20 +106,17 @@ func (e *Engine) newExplainer(ctx context.Context, id string) (*explainer, error
 	if err != nil {
 		return nil, fmt.Errorf("create CEL environment: %w", err)
 	}
-	checked, issues := env.Compile(e.expression(id))
-	if issues.Err() != nil {
-		return nil, issues.Err()
-	}
-	return &explainer{ctx: ctx, env: env, checked: checked.NativeRep(), root: checked.NativeRep().Expr()}, nil
+	expression, variables := e.source(id)
+	return explainer{ctx: ctx, env: env, variables: variables}.of(expression)
 }
 
-func (e *Engine) expression(id string) string {
+func (e *Engine) source(id string) (expression string, variables []Variable) {
 	rules := e.rulesWith(id)
 	if i := rules.gate(id); i >= 0 {
-		return rules.gates[i].rule.Expression
+		return rules.gates[i].rule.Expression, rules.gates[i].rule.Variables
 	}
 	n, i, tree := rules.find(id)
-	return tree.rules[n.index][i].source.Rule
+	return tree.rules[n.index][i].source.Rule, nil
 }
 
 // explainer evaluates sub-expressions, each as a program of its own. The root is
@@ -128,6 +126,21 @@ type explainer struct {
 	env     *celgo.Env
 	checked *ast.AST
 	root    ast.Expr
+
+	variables []Variable
+	// given is what the rule's variables see, and shown has those that were explained already.
+	given interpreter.Activation
+	shown map[string]bool
+}
+
+// of returns a copy of the explainer for another expression of the same rule.
+func (x explainer) of(expression string) (*explainer, error) {
+	checked, issues := x.env.Compile(expression)
+	if issues.Err() != nil {
+		return nil, issues.Err()
+	}
+	x.checked, x.root = checked.NativeRep(), checked.NativeRep().Expr()
+	return &x, nil
 }
 
 // value evaluates a sub-expression; what goes wrong is the value.

@@ -1,6 +1,8 @@
 package cel
 
 import (
+	"slices"
+
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/types"
@@ -17,8 +19,50 @@ func (x *explainer) node(e ast.Expr, vars interpreter.Activation) *Explanation {
 		n.Children, n.follows = x.call(e, vars)
 	case ast.ComprehensionKind:
 		n.Children, n.follows = x.loop(e, vars)
+		n.Children = append(x.variableIn(e.AsComprehension().IterRange(), vars), n.Children...)
+	case ast.SelectKind:
+		n.Children = x.variableIn(e.AsSelect().Operand(), vars)
+	case ast.IdentKind:
+		n.Children, n.follows = x.definition(e.AsIdent()), allChildren
 	}
 	return n
+}
+
+// unshownVariable returns the variable with this reference, unless it was explained already.
+func (x *explainer) unshownVariable(reference string) (_ Variable, ok bool) {
+	i := slices.IndexFunc(x.variables, func(v Variable) bool { return v.Reference() == reference })
+	if i < 0 || x.shown[reference] {
+		return Variable{}, false
+	}
+	return x.variables[i], true
+}
+
+// definition explains the expression of a variable, where the variable is first read.
+func (x *explainer) definition(reference string) []*Explanation {
+	v, ok := x.unshownVariable(reference)
+	if !ok {
+		return nil
+	}
+	x.shown[reference] = true
+	inner, err := x.of(v.Expression)
+	if err != nil {
+		return []*Explanation{{Source: v.Expression, Value: shownValue(types.WrapErr(err))}}
+	}
+	return []*Explanation{inner.node(inner.root, x.given)}
+}
+
+// variableIn explains the variable that a loop or a selection starts from, which would not be shown otherwise.
+func (x *explainer) variableIn(e ast.Expr, vars interpreter.Activation) []*Explanation {
+	switch e.Kind() {
+	case ast.SelectKind:
+		return x.variableIn(e.AsSelect().Operand(), vars)
+	case ast.ComprehensionKind:
+		return x.variableIn(e.AsComprehension().IterRange(), vars)
+	}
+	if _, ok := x.unshownVariable(e.AsIdent()); ok {
+		return []*Explanation{x.node(e, vars)}
+	}
+	return nil
 }
 
 func (x *explainer) call(e ast.Expr, vars interpreter.Activation) ([]*Explanation, following) {

@@ -25,8 +25,11 @@ type gateRule struct {
 	path []string
 	// program gives the verdict; message is nil without messageExpression.
 	program, message celgo.Program
-	field            string
-	reads            []gateRead
+	variables        []gateVariable
+	// env is the environment of the rule's expression, with its variables.
+	env   *celgo.Env
+	field string
+	reads []gateRead
 	// namespaces selects where an AdmissionRule applies. It is nil for all namespaces.
 	namespaces labels.Selector
 }
@@ -46,8 +49,8 @@ type gateRead struct {
 var (
 	gateNameEnv    = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
 	gateEnv        = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
-	gateLiveEnv    = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable, liveVariable) })
-	gateMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(liveVariable) })
+	gateLiveEnv    = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable, liveVariable, reservationsVariable) })
+	gateMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(liveVariable, reservationsVariable) })
 
 	authorizerVariable = celgo.Variable(admissioncel.AuthorizerVarName, library.AuthorizerType)
 	liveVariable       = celgo.Variable(liveVar, celgo.MapType(celgo.StringType, celgo.DynType))
@@ -116,23 +119,31 @@ func compileGateRule(r *Rule) (*gateRule, error) {
 			}
 		}
 	}
-	var checked *celgo.Ast
-	if g.program, checked, err = compileExpression(env, r.Expression, verdict...); err != nil {
+	if g.env, messageEnv, err = g.compileVariables(env, messageEnv); err != nil {
 		return nil, err
 	}
-	if err := r.undeclared(checked); err != nil {
+	if g.program, _, err = r.compile(g.env, r.Expression, r.Variables, verdict...); err != nil {
 		return nil, err
 	}
 	if strings.TrimSpace(r.MessageExpression) != "" {
-		if g.message, checked, err = compileExpression(messageEnv, r.MessageExpression, text...); err != nil {
-			return nil, fmt.Errorf("messageExpression: %w", err)
-		}
-		if err := r.undeclared(checked); err != nil {
+		if g.message, _, err = r.compile(messageEnv, r.MessageExpression, r.Variables, text...); err != nil {
 			return nil, fmt.Errorf("messageExpression: %w", err)
 		}
 	}
 	g.reads, err = compileReads(r)
 	return g, err
+}
+
+// compile compiles one of the rule's expressions, which may read the defined variables. Without a wanted type, any type will do.
+func (r *Rule) compile(env *celgo.Env, expression string, defined []Variable, want ...*celgo.Type) (celgo.Program, *celgo.Ast, error) {
+	program, checked, err := compileExpression(env, expression, want...)
+	if err == nil {
+		return program, checked, r.undeclared(checked)
+	}
+	if problem, ok := undefinedVariable(expression, defined); ok {
+		err = errors.New(problem.Detail())
+	}
+	return nil, nil, err
 }
 
 // compileReads: a name may be of any type until it is evaluated, since a gate

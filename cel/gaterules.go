@@ -63,7 +63,7 @@ func (g *gateRule) judge(ctx context.Context, vars *gateVars, budget *uint64) (F
 	if err := ctx.Err(); err != nil {
 		return g.failed(err.Error()), false
 	}
-	a := vars.of(g)
+	a := vars.of(ctx, g, budget)
 	result, cost, err := evaluate(ctx, g.program, a)
 	if !spend(budget, cost) {
 		return g.unfinished(outOfBudget), false
@@ -117,12 +117,18 @@ type gateVars struct {
 	admission, authorizer, live ref.Val
 }
 
-// of binds the variables of a rule.
-func (v *gateVars) of(g *gateRule) interpreter.Activation {
+// of binds the variables of a rule. The rule's own variables are evaluated with ctx, at the expense of budget.
+func (v *gateVars) of(ctx context.Context, g *gateRule, budget *uint64) interpreter.Activation {
+	var given interpreter.Activation
 	if g.rule.Own != nil {
-		return &ownActivation{gateActivation: v.at(nil), rule: g}
+		given = &ownActivation{gateActivation: v.at(nil), rule: g}
+	} else {
+		given = v.at(g.path)
 	}
-	return v.at(g.path)
+	if len(g.variables) == 0 {
+		return given
+	}
+	return &variableActivation{Activation: given, variables: g.variables, values: make([]ref.Val, len(g.variables)), ctx: ctx, budget: budget}
 }
 
 // at binds the variables of the rules at a node.
@@ -169,6 +175,8 @@ func (a *gateActivation) ResolveName(name string) (any, bool) {
 		return a.authorizerValue(), a.request.Authorizer != nil
 	case liveVar:
 		return a.liveValue(), true
+	case reservationsVar:
+		return reservationsValue(a.request.Reservations), true
 	}
 	return nil, false
 }

@@ -134,7 +134,7 @@ func (r *Rule) couldObject() (string, error) {
 		operations = append(operations, literal(string(op)))
 	}
 	applies := fmt.Sprintf("request.resource.resource in [%s] && request.operation in [%s]", strings.Join(resources, ", "), strings.Join(operations, ", "))
-	if len(r.Live) > 0 || r.Path != "" { // a match condition has neither live reads nor variables
+	if len(r.Live) > 0 || len(r.Variables) > 0 || r.Path != "" { // a match condition has neither live reads nor variables
 		return applies, nil
 	}
 	expression, err := translate(r.Expression, nodeNames{})

@@ -45,6 +45,9 @@ func OwnRule(a *v1alpha1.AdmissionRule) *Rule {
 		Reason: cmp.Or(spec.Reason, "FieldValueForbidden"), FieldPath: cmp.Or(spec.FieldPath, ".spec"),
 		Layers: []Layer{LayerWebhook}, Binds: BindsAllButController, Own: spec,
 	}
+	for _, v := range spec.Variables {
+		r.Variables = append(r.Variables, Variable(v))
+	}
 	for _, operation := range spec.Operations {
 		r.Operations = append(r.Operations, Operation(operation))
 	}
@@ -85,7 +88,7 @@ func CompileOwnRule(a *v1alpha1.AdmissionRule) *CompiledRule {
 	if c.gate, c.Err = compileGateRule(c.Rule); c.Err != nil {
 		// The selector still limits the effect of a broken rule, unless it is broken itself.
 		limits := *c.Rule
-		limits.Expression, limits.MessageExpression, limits.Live = "false", "", nil
+		limits.Expression, limits.MessageExpression, limits.Live, limits.Variables = "false", "", nil, nil
 		var err error
 		if c.gate, err = compileGateRule(&limits); err != nil {
 			c.gate = &gateRule{rule: c.Rule}

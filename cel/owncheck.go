@@ -3,12 +3,14 @@ package cel
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/checker"
 	"github.com/google/cel-go/common/ast"
+	"github.com/google/cel-go/common/operators"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel/model"
@@ -58,15 +60,21 @@ func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []RuleProblem {
 	if err != nil {
 		return []RuleProblem{{Field: "spec.resource", Message: err.Error()}}
 	}
+	withoutVariables := *x // The objects are read before any variable is known.
+	for i, v := range r.Variables {
+		if problems = x.declare(fmt.Sprintf("spec.variables[%d].expression", i), v); len(problems) > 0 {
+			return problems // Every expression that reads the variable would be reported too.
+		}
+	}
 	problems = x.check("spec.expression", r.Expression, celgo.BoolType)
 	if strings.TrimSpace(r.MessageExpression) != "" {
 		problems = append(problems, x.check("spec.messageExpression", r.MessageExpression, celgo.StringType)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
 		if read := r.Live[name]; read.Name != "" {
-			problems = append(problems, x.check("spec.live."+name+".name", read.Name, celgo.StringType)...)
+			problems = append(problems, withoutVariables.check("spec.live."+name+".name", read.Name, celgo.StringType)...)
 		} else if read.Selector != "" {
-			problems = append(problems, x.check("spec.live."+name+".selector", read.Selector, celgo.StringType)...)
+			problems = append(problems, withoutVariables.check("spec.live."+name+".selector", read.Selector, celgo.StringType)...)
 		}
 	}
 	if len(problems) > 0 {
@@ -99,8 +107,12 @@ func (c RuleChecker) checkFields(r *Rule) (problems []RuleProblem) {
 		want(identForm.MatchString(name), "spec.live."+name, "the name must be a CEL identifier")
 		want(r.Live[name].Name == "" || r.Live[name].Selector == "", "spec.live."+name, "name and selector cannot both be set")
 	}
+	for i := range r.Variables {
+		problem := r.variableProblem(i)
+		want(problem == "", fmt.Sprintf("spec.variables[%d].name", i), problem)
+	}
 	// Such a rule would fail on every request, because the object is null.
-	idents, _ := uses(r.Expression)
+	idents := r.usesOf(r.Expression)
 	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !mentionsFree(idents, selfVar), "spec.expression", "a DELETE request has no self; use oldSelf")
 	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !mentionsFree(idents, oldSelfVar), "spec.expression", "a CREATE request has no oldSelf; use self")
 	return problems
@@ -111,6 +123,9 @@ type typeChecker struct {
 	env *celgo.Env
 	// roots are the types of the variables.
 	roots map[string]*apiservercel.DeclType
+	// variables are those that were declared so far, and variablesCost is the sum of their estimates.
+	variables     []Variable
+	variablesCost uint64
 }
 
 // Sizes that the cost estimate assumes where Kubernetes has no limit. The runtime limit catches larger ones.
@@ -138,7 +153,8 @@ func (c RuleChecker) newTypeChecker(r *Rule) (*typeChecker, error) {
 	live := apiservercel.NewObjectType(liveType.TypeName(), fields)
 	env, err := newTypedGateEnv(self.CelType(), []*apiservercel.DeclType{self, live, factsType},
 		append(slices.Clone(ownVariables), celgo.Variable(liveVar, live.CelType()))...)
-	return &typeChecker{env, map[string]*apiservercel.DeclType{selfVar: self, oldSelfVar: self, liveVar: live, factsVar: factsType}}, err
+	roots := map[string]*apiservercel.DeclType{selfVar: self, oldSelfVar: self, liveVar: live, factsVar: factsType}
+	return &typeChecker{env: env, roots: roots}, err
 }
 
 // metadataSchema replaces that of a CRD, which has only the name.
@@ -186,26 +202,75 @@ func (c RuleChecker) objectType(resource string) (*apiservercel.DeclType, error)
 	return model.SchemaDeclType(structural, false).MaybeAssignTypeName(crd.Spec.Names.Kind), nil
 }
 
-func (x *typeChecker) check(field, expression string, want *celgo.Type) (problems []RuleProblem) {
+func (x *typeChecker) check(field, expression string, want *celgo.Type) []RuleProblem {
+	_, _, problems := x.compile(field, expression, want)
+	return problems
+}
+
+// declare checks a variable, and makes it known to the later expressions.
+func (x *typeChecker) declare(field string, v Variable) []RuleProblem {
+	checked, cost, problems := x.compile(field, v.Expression, nil)
+	if len(problems) > 0 {
+		return problems
+	}
+	env, err := x.env.Extend(celgo.Variable(v.Reference(), checked.OutputType()))
+	if err != nil {
+		return []RuleProblem{{Field: field, Message: err.Error()}}
+	}
+	x.env, x.variables, x.variablesCost = env, append(x.variables, v), cost
+	x.roots[v.Reference()] = x.boundOf(checked.NativeRep().Expr())
+	return nil
+}
+
+// boundOf returns a type of the schemas whose limits also hold for the value of an expression, or nil.
+func (x *typeChecker) boundOf(e ast.Expr) *apiservercel.DeclType {
+	fieldOf := func(operand ast.Expr, name string) *apiservercel.DeclType {
+		if t := x.boundOf(operand); t != nil && t.Fields[name] != nil {
+			return t.Fields[name].Type
+		}
+		return nil
+	}
+	switch call := e.AsCall(); {
+	case e.Kind() == ast.IdentKind:
+		return x.roots[e.AsIdent()]
+	case e.Kind() == ast.SelectKind:
+		return fieldOf(e.AsSelect().Operand(), e.AsSelect().FieldName())
+	case e.Kind() == ast.ComprehensionKind: // filter and map return at most as many items as they get.
+		return x.boundOf(e.AsComprehension().IterRange())
+	case call.FunctionName() == operators.OptSelect:
+		return fieldOf(call.Args()[0], fmt.Sprint(call.Args()[1].AsLiteral()))
+	case call.FunctionName() == "orValue":
+		return x.boundOf(call.Target())
+	}
+	return nil
+}
+
+// compile returns an expression with its estimated cost, which includes that of the declared variables. A nil want accepts any type.
+func (x *typeChecker) compile(field, expression string, want *celgo.Type) (_ *celgo.Ast, cost uint64, problems []RuleProblem) {
+	if problem, ok := undefinedVariable(expression, x.variables); ok {
+		problem.Field = field
+		return nil, 0, []RuleProblem{problem}
+	}
 	checked, issues := x.env.Compile(expression)
 	for _, e := range issues.Errors() {
 		problems = append(problems, RuleProblem{field, max(e.Location.Line(), 1), max(e.Location.Column(), 0) + 1, e.Message})
 	}
 	if len(problems) > 0 {
-		return problems
+		return nil, 0, problems
 	}
-	if got := checked.OutputType(); !got.IsExactType(want) && !got.IsExactType(celgo.DynType) {
-		return []RuleProblem{{field, 1, 1, fmt.Sprintf("the expression must return a %s, but returns %s", want, got)}}
+	if got := checked.OutputType(); want != nil && !got.IsExactType(want) && !got.IsExactType(celgo.DynType) {
+		return nil, 0, []RuleProblem{{field, 1, 1, fmt.Sprintf("the expression must return a %s, but returns %s", want, got)}}
 	}
 	cost, err := x.cost(checked)
 	if err != nil {
-		return []RuleProblem{{Field: field, Message: err.Error()}}
+		return nil, 0, []RuleProblem{{Field: field, Message: err.Error()}}
 	}
-	if cost > validation.StaticEstimatedCostLimit {
+	if cost += min(x.variablesCost, math.MaxUint64-cost); cost > validation.StaticEstimatedCostLimit {
 		line, column := outermostLoop(checked)
-		return []RuleProblem{{field, line, column, fmt.Sprintf("the estimated cost is %d, and the limit is %d; use fewer nested loops", cost, validation.StaticEstimatedCostLimit)}}
+		message := fmt.Sprintf("the estimated cost is %d, and the limit is %d; use fewer nested loops", cost, validation.StaticEstimatedCostLimit)
+		return nil, 0, []RuleProblem{{field, line, column, message}}
 	}
-	return nil
+	return checked, cost, nil
 }
 
 func (x *typeChecker) cost(checked *celgo.Ast) (uint64, error) {

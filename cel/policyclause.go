@@ -32,6 +32,8 @@ type clause struct {
 	operations          []Operation
 	subresources        []string
 	usesOld             bool
+	// named are the rule's own variables, as the policy has them.
+	named []admissionregistrationv1.Variable
 }
 
 func newClause(r *Rule) (clause, error) {
@@ -39,17 +41,26 @@ func newClause(r *Rule) (clause, error) {
 	if err != nil {
 		return clause{}, err
 	}
-	expression, errExpression := translate(r.Expression, node)
-	message, errMessage := translate(r.MessageExpression, node)
+	// A policy has the variables of several rules, and those of the nodes, which have no prefix.
+	prefix := strings.ReplaceAll(r.ID, "-", "_") + "__"
+	expression, errExpression := translate(prefixVariables(r.Expression, prefix), node)
+	message, errMessage := translate(prefixVariables(r.MessageExpression, prefix), node)
 	if err := errors.Join(errExpression, errMessage, r.policyProblem()); err != nil {
 		return clause{}, err
 	}
-	inExpression, inMessage := mentionsOldSelf(r.Expression), mentionsOldSelf(r.MessageExpression)
+	inExpression, inMessage := r.Mentions(oldSelfVar), mentions(r.usesOf(r.MessageExpression), oldSelfVar)
 	c := clause{
 		rule: r, node: node, expression: expression, message: message,
 		transition: r.In(LayerCRD) && inExpression, exempt: r.Binds == BindsAllButController,
 		operations: r.RunsOn(), subresources: slices.DeleteFunc(slices.Clone(r.RunsFor()), isScale),
 		usesOld: r.In(LayerCRD) || inExpression || inMessage,
+	}
+	for _, v := range r.variablesOf(r.Expression, r.MessageExpression) {
+		translated, err := translate(prefixVariables(v.Expression, prefix), node)
+		if err != nil {
+			return clause{}, fmt.Errorf("variable %s: %w", v.Name, err)
+		}
+		c.named = append(c.named, admissionregistrationv1.Variable{Name: prefix + v.Name, Expression: translated})
 	}
 	switch {
 	case c.transition:
@@ -76,7 +87,7 @@ func (r *Rule) policyProblem() error {
 		return fmt.Errorf("subresource scale: %w", ErrNotForPolicy)
 	}
 	for _, expression := range []string{r.Expression, r.MessageExpression} {
-		if all, err := uses(expression); err == nil && mentionsFree(all, liveVar) {
+		if mentionsFree(r.usesOf(expression), liveVar) {
 			return fmt.Errorf("variable live: %w", ErrNotForPolicy)
 		}
 	}
@@ -84,11 +95,6 @@ func (r *Rule) policyProblem() error {
 }
 
 func isScale(subresource string) bool { return subresource == Scale }
-
-func mentionsOldSelf(expression string) bool {
-	all, err := uses(expression)
-	return err == nil && mentions(all, oldSelfVar)
-}
 
 func (c clause) policy(resource string) string {
 	name := policyPrefix + resource
@@ -168,13 +174,13 @@ func narrower[T ~string](variable string, matched, wanted []T) []string {
 
 func (c clause) variables() []admissionregistrationv1.Variable {
 	if c.node.root() {
-		return nil
+		return c.named
 	}
 	out := []admissionregistrationv1.Variable{c.node.variable("object")}
 	if c.usesOld {
 		out = append(out, c.node.variable("oldObject"))
 	}
-	return out
+	return append(out, c.named...)
 }
 
 // nodeNames says what a schema node is called in a policy: object and oldObject

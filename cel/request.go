@@ -27,6 +27,8 @@ type Request struct {
 	// Live holds the rules' live reads by variable name; a missing name ends a
 	// rule that uses it in an error.
 	Live map[string]any
+	// Reservations are the variable reservations of a rule that reads live objects.
+	Reservations []Reservation
 
 	// The remaining fields are read only by AdmissionRules.
 

@@ -88,6 +88,8 @@ type Rule struct {
 	// Path is the schema node the rule is anchored at, dots between properties;
 	// empty is the root.
 	Path string `json:"path,omitempty"`
+	// Variables name parts of Expression and MessageExpression. The CRD layer has none.
+	Variables []Variable `json:"variables,omitempty"`
 	// Expression is true when the request is allowed. It sees self and oldSelf,
 	// the node's new and old value; rules without the CRD layer also see
 	// request, authorizer and (webhook only) live.

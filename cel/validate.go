@@ -65,7 +65,7 @@ func (c *Catalogue) liveProblems() []error {
 }
 
 func (r *Rule) problems() []string {
-	return slices.Concat(r.nameProblems(), r.textProblems(), r.layerProblems(), r.scopeProblems())
+	return slices.Concat(r.nameProblems(), r.variableProblems(), r.textProblems(), r.layerProblems(), r.scopeProblems())
 }
 
 // checks collects the problems whose condition does not hold.
@@ -102,6 +102,18 @@ func (r *Rule) nameProblems() []string {
 	}
 	c.want(r.Path == "" || pathForm.MatchString(r.Path), "path %q: must be property names separated by dots", r.Path)
 	c.want(strings.TrimSpace(r.Expression) != "", "expression: a CEL expression is required")
+	return c
+}
+
+func (r *Rule) variableProblems() []string {
+	var c checks
+	c.want(len(r.Variables) == 0 || !r.In(LayerCRD),
+		"variables: a CRD's validation rules cannot have variables; remove the layer crd, or write each value out in the expression")
+	for i, v := range r.Variables {
+		problem := r.variableProblem(i)
+		c.want(problem == "", "variables[%d].name: %s", i, problem)
+		c.want(strings.TrimSpace(v.Expression) != "", "variables[%d].expression: a CEL expression is required", i)
+	}
 	return c
 }
 

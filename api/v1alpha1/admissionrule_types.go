@@ -82,8 +82,16 @@ type AdmissionRuleSpec struct {
 	// +kubebuilder:validation:MaxProperties=8
 	Live map[string]RuleLiveRead `json:"live,omitempty"`
 
-	// expression is a CEL expression that is true if the request is allowed. Its
-	// variables are self, oldSelf, request, authorizer, live, facts and now.
+	// variables name parts of expression and messageExpression, which read them as
+	// variables.NAME. A variable can read those before it, and is evaluated only
+	// when it is first read. At most 32.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	Variables []RuleVariable `json:"variables,omitempty"`
+
+	// expression is a CEL expression that is true if the request is allowed. It
+	// can read self, oldSelf, request, authorizer, live, facts, now and variables.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=8192
@@ -110,6 +118,20 @@ type AdmissionRuleSpec struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	FieldPath string `json:"fieldPath,omitempty"`
+}
+
+// RuleVariable is a named expression of an AdmissionRule.
+type RuleVariable struct {
+	// name is a CEL identifier, such as healthyVoters.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Name string `json:"name"`
+	// expression is a CEL expression of any type.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=2048
+	Expression string `json:"expression"`
 }
 
 // NamespaceSelector is a Kubernetes label selector with limited sizes. A namespace must meet all requirements.

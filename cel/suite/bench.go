@@ -108,6 +108,7 @@ func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
 		problems = append(problems, err)
 	}
 	request.Authorizer = granted{grants: c.Allow, group: b.folder.Catalogue.Group, namespace: request.Namespace}
+	request.Reservations = c.Reservations
 	request.Live, err = b.live(c, request)
 	problems = append(problems, err)
 	return &trial{c: c, rule: rule, of: k, request: request}, errors.Join(problems...)

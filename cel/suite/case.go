@@ -46,6 +46,8 @@ type Case struct {
 	DryRun     bool
 	Raw        bool
 	Live       map[string]any
+	// Reservations are the disruptions that were admitted before the request, and are still in progress.
+	Reservations []cel.Reservation
 	// Now, Facts and NamespaceLabels are what an AdmissionRule sees. A policy sees the labels too.
 	Now             time.Time
 	Facts           cel.Facts

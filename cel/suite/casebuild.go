@@ -60,6 +60,11 @@ func buildCase(form caseForm, defaults, own map[string]any, src source, file *Fi
 	c.Patch, _ = merged["patch"].(map[string]any)
 	c.Options, _ = merged["options"].(map[string]any)
 	c.Live, _ = merged["live"].(map[string]any)
+	reservations, _ := merged["reservations"].([]any)
+	for _, item := range reservations {
+		fields, _ := item.(map[string]any)
+		c.Reservations = append(c.Reservations, cel.Reservation{Member: text(fields["member"]), Description: text(fields["description"])})
+	}
 	if user, ok := merged["user"].(map[string]any); ok {
 		setUser(c, user)
 	}

@@ -37,6 +37,7 @@ type caseForm struct {
 	DryRun           bool               `json:"dryRun"`
 	Raw              bool               `json:"raw"`
 	Live             *map[string]any    `json:"live"`
+	Reservations     []cel.Reservation  `json:"reservations"`
 	Now              any                `json:"now"`
 	Facts            *factsForm         `json:"facts"`
 	NamespaceLabels  *map[string]any    `json:"namespaceLabels"`

@@ -3,10 +3,13 @@ package suite
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
+	"github.com/google/cel-go/interpreter"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -19,7 +22,7 @@ type seen struct{ True, False int }
 type expression struct {
 	id, text string
 	place    *placer
-	// isVariable is set for a policy's variable, which need not be a boolean.
+	// isVariable is set for a variable, which need not be a boolean.
 	isVariable bool
 	// watch compiles text in the expression's place, with the observer in its environment. The
 	// result evaluates it for a trial, and reports whether the request led to that.
@@ -33,17 +36,7 @@ func engineExpression(r *cel.Rule, engine *cel.Engine, place *placer, observed f
 	return &expression{
 		id: r.ID, text: r.Expression, place: place,
 		watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
-			program, err := compileWatched(engine, r.ID, text, observer)
-			return func(ctx context.Context, t *trial) (bool, error) {
-				evaluations, err := engine.Activations(r.ID, t.request)
-				if err != nil {
-					return false, fmt.Errorf("evaluate rule %s for its conditions: %w", r.ID, err)
-				}
-				for _, vars := range evaluations {
-					_, _, _ = program.ContextEval(ctx, vars) // the layers judge the value
-				}
-				return len(evaluations) > 0, ctx.Err()
-			}, err
+			return watchRule(engine, r.ID, text, nil, observer)
 		},
 		replace: func(text string) (func(context.Context, *trial) string, error) {
 			changed := *r
@@ -52,6 +45,66 @@ func engineExpression(r *cel.Rule, engine *cel.Engine, place *placer, observed f
 			return func(ctx context.Context, t *trial) string { return observed(t, mutated.Judge(ctx, t.request)) }, err
 		},
 	}
+}
+
+// variableExpressions are the variables of a rule in an engine. Like the message itself, those that only
+// the message reads are not measured.
+func variableExpressions(r *cel.Rule, engine *cel.Engine, place placers, observed func(*trial, cel.Verdict) string) (all []*expression) {
+	for _, v := range r.DecidingVariables() {
+		i := slices.Index(r.Variables, v)
+		variablesWith := func(text string) []cel.Variable {
+			variables := slices.Clone(r.Variables)
+			variables[i].Expression = text
+			return variables
+		}
+		all = append(all, &expression{
+			id: r.ID + " " + v.Reference(), text: v.Expression, place: place("variables", strconv.Itoa(i), "expression"), isVariable: true,
+			watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
+				return watchRule(engine, r.ID, r.Expression, variablesWith(text)[i:], observer)
+			},
+			replace: func(text string) (func(context.Context, *trial) string, error) {
+				changed := *r
+				changed.Variables = variablesWith(text)
+				mutated, err := engine.WithRule(&changed)
+				return func(ctx context.Context, t *trial) string { return observed(t, mutated.Judge(ctx, t.request)) }, err
+			},
+		})
+	}
+	return all
+}
+
+// watchRule returns a function that evaluates an expression wherever a request leads to the rule. The variables replace those of the
+// engine. They are as lazy as those, so a condition that no verdict depends on counts as never evaluated.
+func watchRule(engine *cel.Engine, id, expression string, variables []cel.Variable, observer celgo.EnvOption) (
+	func(context.Context, *trial) (bool, error), error,
+) {
+	texts := []string{expression}
+	for _, v := range variables {
+		texts = append(texts, v.Expression)
+	}
+	programs, err := compileWatched(engine, id, texts, observer)
+	return func(ctx context.Context, t *trial) (bool, error) {
+		evaluations, err := engine.Activations(id, t.request)
+		if err != nil {
+			return false, fmt.Errorf("evaluate rule %s for its conditions: %w", id, err)
+		}
+		for _, given := range evaluations {
+			lazy := map[string]any{}
+			replaced, _ := interpreter.NewActivation(lazy) // It accepts every map.
+			vars := interpreter.NewHierarchicalActivation(given, replaced)
+			for i, v := range variables {
+				lazy[v.Reference()] = func() ref.Val {
+					value, _, err := programs[i+1].ContextEval(ctx, vars)
+					if err != nil {
+						return types.WrapErr(err)
+					}
+					return value
+				}
+			}
+			_, _, _ = programs[0].ContextEval(ctx, vars) // the layers judge the value
+		}
+		return len(evaluations) > 0, ctx.Err()
+	}, err
 }
 
 // watcher evaluates one expression for its conditions alone. Its program is not the one
@@ -82,7 +135,7 @@ func newWatcher(e *expression) (*watcher, error) {
 }
 
 // compileWatched compiles in the environment that the engine compiles the rule in.
-func compileWatched(engine *cel.Engine, id, expression string, observer celgo.EnvOption) (celgo.Program, error) {
+func compileWatched(engine *cel.Engine, id string, expressions []string, observer celgo.EnvOption) (programs []celgo.Program, _ error) {
 	env, err := engine.RuleEnv(id)
 	if err == nil {
 		env, err = env.Extend(observer)
@@ -90,15 +143,18 @@ func compileWatched(engine *cel.Engine, id, expression string, observer celgo.En
 	if err != nil {
 		return nil, fmt.Errorf("prepare the environment: %w", err)
 	}
-	checked, issues := env.Compile(expression)
-	if issues.Err() != nil {
-		return nil, fmt.Errorf("compile with observers: %w", issues.Err())
+	for _, expression := range expressions {
+		checked, issues := env.Compile(expression)
+		if issues.Err() != nil {
+			return nil, fmt.Errorf("compile with observers: %w", issues.Err())
+		}
+		program, err := env.Program(checked, celgo.InterruptCheckFrequency(checkFrequency))
+		if err != nil {
+			return nil, fmt.Errorf("plan with observers: %w", err)
+		}
+		programs = append(programs, program)
 	}
-	program, err := env.Program(checked, celgo.InterruptCheckFrequency(checkFrequency))
-	if err != nil {
-		return nil, fmt.Errorf("plan with observers: %w", err)
-	}
-	return program, nil
+	return programs, nil
 }
 
 // checkFrequency is how many steps of a comprehension pass between two looks at

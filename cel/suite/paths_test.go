@@ -85,7 +85,7 @@ func TestPositionsInRuleFiles(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			place := newPlacer(files, rule)
+			place := placersOf(files, rule)("expression")
 			var got []string
 			for _, leaf := range conditions(tree) {
 				got = append(got, place.position(tree.position(leaf.start)).String())

@@ -19,10 +19,19 @@ type placer struct {
 	indent int
 }
 
-func newPlacer(fsys fs.FS, r *cel.Rule) *placer {
+// placers returns the placer of the expression at a path in a rule, such as variables, 0, expression.
+type placers func(path ...string) *placer
+
+func placersOf(fsys fs.FS, r *cel.Rule) placers {
 	data, _ := fs.ReadFile(fsys, r.File) // without the file, positions are its first line
-	_, node := child(yamlfile.First(data), "expression")
-	return newPlacerAt(fsys, r.File, node)
+	root := yamlfile.First(data)
+	return func(path ...string) *placer {
+		node := root
+		for _, step := range path {
+			_, node = child(node, step)
+		}
+		return newPlacerAt(fsys, r.File, node)
+	}
 }
 
 // newPlacerAt is for the expression that is the value of a node, which may be nil.

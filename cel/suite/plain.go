@@ -101,7 +101,12 @@ func (r *runner) runCases(ctx context.Context, name string, p plain, all []*Case
 	if ctx.Err() != nil || !r.options.Coverage && !r.options.Mutate {
 		return ctx.Err()
 	}
-	for _, e := range p.expressions() {
+	return r.measureEach(ctx, p.expressions(), trials)
+}
+
+// measureEach measures expressions that were not watched while the cases were judged.
+func (r *runner) measureEach(ctx context.Context, all []*expression, trials []*trial) error {
+	for _, e := range all {
 		if err := r.measurePlain(ctx, e, trials); err != nil {
 			return err
 		}

@@ -75,7 +75,7 @@ func (r *runner) run(ctx context.Context) error {
 		r.checkEquivalents()
 	}
 	for _, rule := range r.folder.Catalogue.Rules {
-		if err := r.runRule(ctx, r.bench, rule, newPlacer(r.fsys, rule)); err != nil {
+		if err := r.runRule(ctx, r.bench, rule, placersOf(r.fsys, rule)); err != nil {
 			return err
 		}
 	}
@@ -97,7 +97,9 @@ func (r *runner) runOwnRule(ctx context.Context, own *ownRule) error {
 		r.problems(own.file, err)
 		return nil
 	}
-	return r.runRule(ctx, b, own.rule, newPlacerAt(r.fsys, own.file, own.field("spec", "expression")))
+	return r.runRule(ctx, b, own.rule, func(path ...string) *placer {
+		return newPlacerAt(r.fsys, own.file, own.field(append([]string{"spec"}, path...)...))
+	})
 }
 
 func (r *runner) selected(file string) bool {
@@ -123,12 +125,13 @@ func (r *runner) warn(at Position, message string) {
 	}
 }
 
-func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place *placer) error {
+func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place placers) error {
 	files := r.filesOf(rule)
 	if len(files) == 0 {
 		return nil
 	}
-	w, err := newWatcher(engineExpression(rule, b.whole, place, func(_ *trial, v cel.Verdict) string { return string(outcomeOf(v, rule.ID)) }))
+	observed := func(_ *trial, v cel.Verdict) string { return string(outcomeOf(v, rule.ID)) }
+	w, err := newWatcher(engineExpression(rule, b.whole, place("expression"), observed))
 	if err != nil {
 		r.problems(rule.File, fmt.Errorf("rule %s: %w", rule.ID, err))
 		return nil
@@ -154,7 +157,10 @@ func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place *p
 		r.report.Cases = append(r.report.Cases, result)
 		trials = append(trials, t)
 	}
-	return r.measure(ctx, w, trials)
+	if err := r.measure(ctx, w, trials); err != nil || !r.options.Coverage && !r.options.Mutate {
+		return err
+	}
+	return r.measureEach(ctx, variableExpressions(rule, b.whole, place, observed), slices.DeleteFunc(trials, (*trial).exempt))
 }
 
 // filesOf gives the rule's case files that were asked for. A rule that has none

@@ -89,8 +89,9 @@ func splitPath(path string) []string {
 }
 
 var (
-	leadingField = regexp.MustCompile(`^[\w.]+`)
-	namedRule    = regexp.MustCompile(`\brule ([a-z0-9-]+)`)
+	leadingField  = regexp.MustCompile(`^[\w.]+(\[\d+][\w.]*)?`)
+	namedVariable = regexp.MustCompile(`: variables\[(\d+)] `)
+	namedRule     = regexp.MustCompile(`\brule ([a-z0-9-]+)`)
 )
 
 // locate adds the line to a problem with a whole file or folder. Package cel works on rules that
@@ -101,10 +102,12 @@ func locate(fsys fs.FS, at Position, problem string) Position {
 		if file, ok := yamlfile.Find(fsys, path.Join(at.File, match[1]), yamlfile.Rule); ok {
 			at.File = file
 		}
-		switch {
+		switch variable := namedVariable.FindStringSubmatch(problem); {
 		case yamlfile.Stem(path.Base(at.File)) != match[1]:
 		case strings.HasPrefix(problem, "inject "):
 			steps = []string{"resource"}
+		case variable != nil:
+			steps = []string{"variables", variable[1], "expression"}
 		case strings.Contains(problem, "messageExpression"):
 			steps = []string{"messageExpression"}
 		default:

@@ -80,8 +80,8 @@ spec:
                 type: string
               expression:
                 description: |-
-                  expression is a CEL expression that is true if the request is allowed. Its
-                  variables are self, oldSelf, request, authorizer, live, facts and now.
+                  expression is a CEL expression that is true if the request is allowed. It
+                  can read self, oldSelf, request, authorizer, live, facts, now and variables.
                 maxLength: 8192
                 minLength: 1
                 type: string
@@ -221,6 +221,31 @@ spec:
                 - talosoperations
                 - externaletcdbackups
                 type: string
+              variables:
+                description: |-
+                  variables name parts of expression and messageExpression, which read them as
+                  variables.NAME. A variable can read those before it, and is evaluated only
+                  when it is first read. At most 32.
+                items:
+                  description: RuleVariable is a named expression of an AdmissionRule.
+                  properties:
+                    expression:
+                      description: expression is a CEL expression of any type.
+                      maxLength: 2048
+                      minLength: 1
+                      type: string
+                    name:
+                      description: name is a CEL identifier, such as healthyVoters.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                  required:
+                  - expression
+                  - name
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
             required:
             - expression
             - message

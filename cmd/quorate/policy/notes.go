@@ -48,11 +48,14 @@ func beyondCRD(r *cel.Rule) []string {
 	if slices.Contains(r.RunsOn(), cel.Delete) {
 		needs = append(needs, "DELETE requests")
 	}
-	if r.Binds == cel.BindsAllButController || strings.Contains(r.Expression, "request.") || strings.Contains(r.Expression, "authorizer.") {
+	if r.Binds == cel.BindsAllButController || r.Mentions("request") || r.Mentions("authorizer") {
 		needs = append(needs, "the requesting user")
 	}
 	if len(r.Live) > 0 {
 		needs = append(needs, "other objects")
+	}
+	if len(needs) == 0 && len(r.Variables) > 0 {
+		needs = append(needs, "variables")
 	}
 	if len(needs) == 0 {
 		needs = append(needs, "what this rule checks")

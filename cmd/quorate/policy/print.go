@@ -54,6 +54,9 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 	default:
 		p.line("Result    %s at %s", r.Reason, strings.TrimPrefix(r.Path+r.FieldPath, "."))
 	}
+	for _, v := range r.Variables {
+		p.block(v.Reference(), v.Expression)
+	}
 	p.block("Allowed when", r.Expression)
 	p.block("Message", r.Message)
 	if r.MessageExpression != "" {

@@ -1,0 +1,209 @@
+package cel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	celgo "github.com/google/cel-go/cel"
+	"github.com/google/cel-go/common/types"
+	"github.com/google/cel-go/common/types/ref"
+	"github.com/google/cel-go/interpreter"
+)
+
+// Variable is a named expression of a rule. The rule's expression, its message expression and
+// its later variables read the value as variables.NAME. A variable is evaluated when it is first
+// read, and at most once for a request.
+type Variable struct {
+	// Name is a CEL identifier.
+	Name string `json:"name"`
+	// Expression sees what the rule's expression sees.
+	Expression string `json:"expression"`
+}
+
+const variablesVar = "variables"
+
+// Reference returns the name by which expressions read the variable.
+func (v Variable) Reference() string { return variablesVar + "." + v.Name }
+
+// reference is one occurrence of variables.NAME in an expression. Its offsets count code points.
+type reference struct {
+	// name is empty if no name follows the word variables.
+	name              string
+	start, nameOffset int
+}
+
+var selectedName = regexp.MustCompile(`^(\s*\.\s*)(\w+)`)
+
+// references lists the variables that an expression reads, in reading order.
+func references(expression string) (all []reference) {
+	idents, _ := uses(expression) // Compiling the expression reports a syntax error.
+	source := []rune(expression)
+	for _, u := range idents {
+		if u.name != variablesVar || !u.free() {
+			continue
+		}
+		found, end := reference{start: u.offset}, u.offset+len(variablesVar)
+		if match := selectedName.FindStringSubmatch(string(source[end:])); match != nil {
+			found.name, found.nameOffset = match[2], end+len(match[1])
+		}
+		all = append(all, found)
+	}
+	return all
+}
+
+// prefixVariables puts a prefix before the name of each variable that an expression reads.
+func prefixVariables(expression, prefix string) string {
+	source := []rune(expression)
+	for _, found := range slices.Backward(references(expression)) {
+		if found.name != "" {
+			source = slices.Insert(source, found.nameOffset, []rune(prefix)...)
+		}
+	}
+	return string(source)
+}
+
+// variablesOf returns the variables that the expressions read, also through other variables, in the rule's order.
+func (r *Rule) variablesOf(expressions ...string) (used []Variable) {
+	if len(r.Variables) == 0 {
+		return nil
+	}
+	isRead := map[string]bool{}
+	mark := func(expression string) {
+		for _, found := range references(expression) {
+			isRead[found.name] = true
+		}
+	}
+	for _, expression := range expressions {
+		mark(expression)
+	}
+	for _, v := range slices.Backward(r.Variables) {
+		if isRead[v.Name] {
+			mark(v.Expression)
+			used = append(used, v)
+		}
+	}
+	slices.Reverse(used)
+	return used
+}
+
+// withVariables returns an expression, followed by those of the variables that it reads.
+func (r *Rule) withVariables(expression string) []string {
+	all := []string{expression}
+	for _, v := range r.variablesOf(expression) {
+		all = append(all, v.Expression)
+	}
+	return all
+}
+
+// DecidingVariables returns the variables that the verdict can depend on. It leaves out those
+// that only the message reads.
+func (r *Rule) DecidingVariables() []Variable { return r.variablesOf(r.Expression) }
+
+// DecidingExpressions returns the rule's expression, followed by those of DecidingVariables.
+func (r *Rule) DecidingExpressions() []string { return r.withVariables(r.Expression) }
+
+// usesOf lists the identifiers of an expression and of the variables that it reads.
+func (r *Rule) usesOf(expression string) (all []use) {
+	for _, text := range r.withVariables(expression) {
+		idents, _ := uses(text) // Compiling the rule reports a syntax error.
+		all = append(all, idents...)
+	}
+	return all
+}
+
+// variableProblem says what is wrong with the name of the variable at an index, or is empty.
+func (r *Rule) variableProblem(i int) string {
+	switch name := r.Variables[i].Name; {
+	case !identForm.MatchString(name) || len(references(variablesVar+"."+name)) == 0: // A keyword such as "in" does not parse.
+		return fmt.Sprintf("%q must be a CEL identifier, such as healthyVoters", name)
+	case slices.ContainsFunc(r.Variables[:i], func(v Variable) bool { return v.Name == name }):
+		return fmt.Sprintf("an earlier variable is also called %s", name)
+	}
+	return ""
+}
+
+// undefinedVariable returns the first reference to a variable that is not one of those defined, with
+// its position. CEL itself would report only that the word variables is undeclared.
+func undefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok bool) {
+	for _, found := range references(expression) {
+		if slices.ContainsFunc(defined, func(v Variable) bool { return v.Name == found.name }) {
+			continue
+		}
+		lines := strings.Split(string([]rune(expression)[:found.start]), "\n")
+		problem := RuleProblem{Line: len(lines), Column: len([]rune(lines[len(lines)-1])) + 1}
+		problem.Message = fmt.Sprintf("variables.%s is not defined; a variable must be listed before those that read it", found.name)
+		if found.name == "" {
+			problem.Message = "a variable must be read as variables.NAME"
+		}
+		return problem, true
+	}
+	return RuleProblem{}, false
+}
+
+// gateVariable is a compiled variable.
+type gateVariable struct {
+	reference string
+	program   celgo.Program
+}
+
+// compileVariables compiles each variable with the earlier ones, and extends the rule's two
+// environments by all of them. A variable has the type of its expression.
+func (g *gateRule) compileVariables(env, messageEnv *celgo.Env) (_, _ *celgo.Env, err error) {
+	r := g.rule
+	if len(r.Variables) == 0 {
+		return env, messageEnv, nil
+	}
+	var declarations []celgo.EnvOption
+	for i, v := range r.Variables {
+		program, checked, err := r.compile(env, v.Expression, r.Variables[:i])
+		if err == nil {
+			declarations = append(declarations, celgo.Variable(v.Reference(), checked.OutputType()))
+			env, err = env.Extend(declarations[i])
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("variables[%d] (%s): %w", i, v.Name, err)
+		}
+		g.variables = append(g.variables, gateVariable{v.Reference(), program})
+	}
+	messageEnv, err = messageEnv.Extend(declarations...)
+	return env, messageEnv, err
+}
+
+// variableActivation adds a rule's variables, and charges their cost to the request's budget.
+type variableActivation struct {
+	interpreter.Activation
+	variables []gateVariable
+	values    []ref.Val
+	ctx       context.Context
+	budget    *uint64
+}
+
+// ResolveName implements interpreter.Activation.
+func (a *variableActivation) ResolveName(name string) (any, bool) {
+	i := slices.IndexFunc(a.variables, func(v gateVariable) bool { return v.reference == name })
+	if i < 0 {
+		return a.Activation.ResolveName(name)
+	}
+	if a.values[i] == nil {
+		a.values[i] = a.evaluate(a.variables[i])
+	}
+	return a.values[i], true
+}
+
+func (a *variableActivation) evaluate(v gateVariable) ref.Val {
+	if *a.budget == 0 {
+		return types.WrapErr(errors.New(outOfBudget))
+	}
+	value, cost, err := evaluate(a.ctx, v.program, a)
+	if !spend(a.budget, cost) {
+		err = errors.New(outOfBudget)
+	}
+	if err != nil {
+		return types.WrapErr(fmt.Errorf("%s: %w", v.reference, err))
+	}
+	return value
+}

@@ -1,0 +1,118 @@
+package cel
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// withVariables returns a rule on the spec of widgets. Each variable is written as "name: expression".
+func withVariables(id, expression string, variables ...string) *Rule {
+	r := gate(widgetRule(id, "spec", expression), Update)
+	for _, text := range variables {
+		name, value, _ := strings.Cut(text, ": ")
+		r.Variables = append(r.Variables, Variable{Name: name, Expression: value})
+	}
+	return r
+}
+
+func TestVariablesMeanTheSameInTheWebhookAndInAPolicy(t *testing.T) {
+	// The policy calls the node variables.spec too, and both rules have a variable called growth.
+	grows := withVariables("grows", "variables.growth >= 0 || variables.fails",
+		"spec: self", "growth: variables . spec.size - oldSelf.size", "fails: self.name == 'forced'")
+	grows.MessageExpression = "'Shrunk by %d. (grows)'.format([-variables.growth])"
+	slowly := withVariables("slowly", "[1].all(variables, variables == 1) && variables.growth", "growth: self.size <= 2 * oldSelf.size")
+	engine := widgetEngine(t, grows, slowly)
+	_, policy := widgetLayers(t, widgetRules(grows, slowly))
+	for spec, want := range map[string][]Finding{
+		"{size: 5}":               nil, // The variable that fails without a name is not read.
+		"{size: 1, name: forced}": nil,
+		"{size: 1, name: a}":      denied("grows", "Shrunk by 3. (grows)", "spec.size"),
+		"{size: 9}":               denied("slowly", slowly.Message, "spec.size"),
+	} {
+		request := widgetRequest(t, "spec: {size: 4}", "spec: "+spec)
+		wantFindings(t, "webhook, "+spec, engine.Judge(t.Context(), request), want)
+		wantFindings(t, "policy, "+spec, policy.Judge(t.Context(), request), want)
+	}
+	request := widgetRequest(t, "spec: {size: 4}", "spec: {size: 1}")
+	wantFindings(t, "webhook", engine.Judge(t.Context(), request), failed("grows", "variables.fails: no such key: name", "spec"))
+	if got := policy.Judge(t.Context(), request).Outcome; got != RuleError {
+		t.Errorf("the policy's verdict with a failing variable is %s, want %s", got, RuleError)
+	}
+}
+
+func TestVariablesCountOnceInTheCost(t *testing.T) {
+	costly := costing(900_000, "self.name")
+	var variables, each, same []string
+	for i := range 12 {
+		variables = append(variables, fmt.Sprintf("v%d: %s", i, costly))
+		each, same = append(each, fmt.Sprintf("variables.v%d", i)), append(same, "variables.v0")
+	}
+	request := widgetRequest(t, "spec: {}", "spec: {name: "+long+"}")
+	judge := func(terms []string) Verdict {
+		return widgetEngine(t, withVariables("r", strings.Join(terms, " && "), variables...)).Judge(t.Context(), request)
+	}
+	wantFindings(t, "one variable twelve times", judge(same), nil)
+	wantFindings(t, "twelve variables", judge(each), failed(EngineRule, outOfBudget, "spec"))
+}
+
+func TestInvalidVariables(t *testing.T) {
+	inCRD := withVariables("r", "variables.a", "a: true")
+	inCRD.Layers = []Layer{LayerCRD}
+	for want, rule := range map[string]*Rule{
+		"variables: a CRD's validation rules cannot have variables; remove the layer crd": inCRD,
+
+		`variables[0].name: "a-b" must be a CEL identifier`:             withVariables("r", "true", "a-b: 1"),
+		`variables[0].name: "in" must be a CEL identifier`:              withVariables("r", "true", "in: 1"),
+		"variables[1].name: an earlier variable is also called a":       withVariables("r", "true", "a: 1", "a: 2"),
+		"variables[0].expression: a CEL expression is required":         withVariables("r", "true", "a: "),
+		"variables[0] (a): line 1, column 5: variables.b is not define": withVariables("r", "true", "a: 1 + variables.b", "b: 1"),
+		"variables[0] (a): line 1, column 1: variables.a is not define": withVariables("r", "true", "a: variables.a"),
+		"rule r: line 2, column 4: variables.c is not defined":          withVariables("r", "true\n&& variables.c", "a: 1"),
+		"a variable must be read as variables.NAME":                     withVariables("r", "variables['a']", "a: true"),
+		"found no matching overload for '_==_' applied to '(int, str":   withVariables("r", "variables.a == 'x'", "a: 1"),
+		"expression has the wrong type: want bool, got int":             withVariables("r", "variables.a", "a: 1"),
+	} {
+		catalogue := widgetRules(rule)
+		err := catalogue.Validate()
+		if err == nil {
+			_, err = New(catalogue, crds(newWidgetCRD(t)))
+		}
+		if !strings.Contains(errorText(err), want) {
+			t.Errorf("got the error %q, want one with %q", errorText(err), want)
+		}
+	}
+}
+
+func TestTheWebhookIsCalledForWhatVariablesRead(t *testing.T) {
+	rule := withVariables("r", "variables.kept", "before: oldSelf.metadata.labels.team", "kept: self.metadata.labels.team == variables.before",
+		"unused: self.status")
+	rule.Path = ""
+	condition, err := WebhookCondition(widgetRules(rule))
+	if err != nil || !strings.Contains(condition, `object[?"metadata"][?"labels"][?"team"] != oldObject`) || strings.Contains(condition, "status") {
+		t.Errorf("got the condition %q and the error %v, want one that compares only the label", condition, err)
+	}
+}
+
+func TestExplainShowsEachVariableWhereItIsFirstRead(t *testing.T) {
+	rule := withVariables("r", "variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread",
+		"sizes: [self.size]", "isLarge: variables.sizes[0] > 5", "unread: true")
+	got, err := widgetEngine(t, rule).Explain(t.Context(), "r", widgetRequest(t, "spec: {}", "spec: {size: 2}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantText(t, outline(got, ""), lines(
+		"spec: variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread => false",
+		"  variables.sizes.all(s, s > 0) => true",
+		"    variables.sizes => [2]",
+		"      [self.size] => [2]",
+		"    s = 2 => true",
+		"      s > 0 => true",
+		"        s => 2",
+		"  variables.isLarge => false",
+		"    variables.sizes[0] > 5 => false *",
+		"      variables.sizes[0] => 2",
+		"        variables.sizes => [2]",
+		"  variables.unread => ",
+		""))
+}
