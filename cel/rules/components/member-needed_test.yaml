@@ -71,6 +71,10 @@ cases:
   old: {status: *connecting}
   live: {etcd: {status: {members: [*sick0, *m1, *sick2]}}, pods: [*p1, *down2]}
   expect: allow
+- name: a new pod before a restored cluster lists its members
+  old: {status: *connecting}
+  live: {etcd: {status: {members: null}}}
+  expect: allow
 - name: a pod that a user's sidecar keeps unready
   old: {status: {<<: *down, containerStatuses: [{name: guard, ready: true}, {name: proxy, ready: false}]}}
   live: {pods: [*p1, *down2]}
@@ -94,6 +98,9 @@ cases:
   expect: deny
 - name: members of a source count by their health
   live: {etcd: {status: {members: [*m0, *source0, {<<: *source1, healthy: false}]}}}
+  expect: deny
+- name: a foreign voter is about to be removed
+  live: {etcd: {status: {members: [*m0, *m1, *m2, *source0], removedMembers: [{id: b0, clusterID: c1, state: intended}]}}}
   expect: deny
 - name: a foreign voter whose health is unknown counts as down
   live: {etcd: {status: {members: [*sick0, *sick1, *sick2, {<<: *source0, healthy: false}]}}}
