@@ -89,10 +89,14 @@ func TestTheWebhookIsAskedWhereARuleJudges(t *testing.T) {
 
 func TestTheWebhookFailsClosedForOwnObjectsAlone(t *testing.T) {
 	for _, w := range only[*admissionregistrationv1.ValidatingWebhookConfiguration](t).Webhooks {
+		sideEffects := admissionregistrationv1.SideEffectClassNone
+		if w.Name == "components.quorate.dev" { // It reserves the deletions that it admits.
+			sideEffects = admissionregistrationv1.SideEffectClassNoneOnDryRun
+		}
 		if *w.FailurePolicy != admissionregistrationv1.Fail || *w.MatchPolicy != admissionregistrationv1.Equivalent ||
-			*w.SideEffects != admissionregistrationv1.SideEffectClassNone || *w.TimeoutSeconds != 5 {
-			t.Errorf("%s: failure policy %s, match policy %s, side effects %s, timeout %d s; want Fail, Equivalent, None, 5 s",
-				w.Name, *w.FailurePolicy, *w.MatchPolicy, *w.SideEffects, *w.TimeoutSeconds)
+			*w.SideEffects != sideEffects || *w.TimeoutSeconds != 5 {
+			t.Errorf("%s: failure policy %s, match policy %s, side effects %s, timeout %d s; want Fail, Equivalent, %s, 5 s",
+				w.Name, *w.FailurePolicy, *w.MatchPolicy, *w.SideEffects, *w.TimeoutSeconds, sideEffects)
 		}
 		if w.NamespaceSelector != nil || w.ObjectSelector != nil {
 			t.Errorf("%s has a selector: a label would be a way around it", w.Name)
@@ -132,8 +136,8 @@ func TestOneIdentity(t *testing.T) {
 	exempting := 0
 	for _, p := range all[*admissionregistrationv1.ValidatingAdmissionPolicy](t) {
 		for _, c := range p.Spec.MatchConditions {
-			// quorate-secrets restricts the controller in any namespace, and exempts nobody.
-			if p.Name == "quorate-secrets" {
+			// These two restrict the controller in any namespace, and exempt nobody.
+			if p.Name == "quorate-secrets" || p.Name == "quorate-reservations" {
 				if !regexp.MustCompile(strings.Split(c.Expression, "'")[1]).MatchString(o.Identity()) {
 					t.Errorf("%s does not apply to %s", c.Expression, o.Identity())
 				}

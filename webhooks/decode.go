@@ -37,6 +37,9 @@ type reviewRequest struct {
 	DryRun      bool                        `json:"dryRun"`
 	// Options are decoded only for a deletion, which saves every other review the allocations.
 	Options stdjson.RawMessage `json:"options"`
+
+	// isOnlyWarned is set for a review that was sent to WarnPath.
+	isOnlyWarned bool
 }
 
 // Why a body is no review that could be answered. None of them has a UID that

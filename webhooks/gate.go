@@ -10,8 +10,10 @@ import (
 	"github.com/go-logr/logr"
 	admissionv1 "k8s.io/api/admission/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/reservation"
 )
 
 // Judge is the rule engine as the gate needs it.
@@ -23,7 +25,7 @@ type Judge interface {
 	LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error)
 }
 
-// Options are what a Gate is made of. All but Own, Budget and Log are required.
+// Options are what a Gate is made of. All but Own, Reservations, Budget and Log are required.
 type Options struct {
 	Judge Judge
 	// Own enforces AdmissionRules. Without it, requests for that kind are refused.
@@ -31,6 +33,9 @@ type Options struct {
 	Resources Resources
 	Live      Live
 	Access    AccessReviewer
+	// Reservations reads and writes Leases and PodDisruptionBudgets, without a cache. If it is nil, the deletion of
+	// an Etcd's pod or PVC reserves nothing, and deletions that arrive together can all be admitted.
+	Reservations client.Client
 	// Controller is the exact user name of our controller's ServiceAccount.
 	Controller string
 	// Budget is what a verdict may spend on asking the API server; DefaultBudget
@@ -56,6 +61,9 @@ type Gate struct {
 	metrics    *Metrics
 	log        logr.Logger
 	inflight   *inflight
+
+	reservations *reservation.Book
+	now          func() time.Time
 }
 
 // New makes a gate. It fails with ErrIncomplete rather than make one that could
@@ -72,15 +80,18 @@ func New(o Options) (*Gate, error) {
 	if o.Budget == 0 {
 		o.Budget = DefaultBudget
 	}
-	return &Gate{
+	g := &Gate{
 		judge: o.Judge, own: o.Own, known: o.Resources, live: o.Live, access: o.Access,
 		controller: identity(o.Controller), limit: o.Budget, metrics: o.Metrics, log: o.Log,
-		inflight: newInflight(),
-	}, nil
+		inflight: newInflight(), now: time.Now,
+	}
+	if o.Reservations != nil {
+		g.reservations = &reservation.Book{Live: o.Reservations, Writer: o.Reservations}
+	}
+	return g, nil
 }
 
-// respond answers a review's request. A dry run gets the same verdict by the
-// same way, which has no side effect.
+// respond answers a review's request. A dry run gets the same verdict, and reserves nothing.
 func (g *Gate) respond(ctx context.Context, r *reviewRequest) *admissionv1.AdmissionResponse {
 	response, err := g.verdict(ctx, r)
 	if err == nil {
@@ -106,11 +117,16 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 		return g.checkRule(review, r, res)
 	}
 	b := newBudget(g.limit)
-	if err := g.complete(ctx, b, r, res); err != nil {
+	controller := g.controller.is(r.User)
+	var verdict cel.Verdict
+	if etcd, ok := g.disruptedEtcd(review, r); ok {
+		verdict, err = g.judgeAndReserve(ctx, b, etcd, r, res)
+	} else if err = g.complete(ctx, b, r, res); err == nil {
+		verdict = g.judged(ctx, b, r, controller)
+	}
+	if err != nil {
 		return nil, err
 	}
-	controller := g.controller.is(r.User)
-	verdict := g.judged(ctx, b, r, controller)
 	if verdict.Outcome == cel.Allow {
 		verdict.Warnings = append(slices.Clip(verdict.Warnings), advice(res.kind.GroupKind(), r)...)
 		verdict.Warnings = append(verdict.Warnings, g.storageClassAdvice(ctx, b, res.kind.GroupKind(), r)...)

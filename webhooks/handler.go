@@ -83,8 +83,9 @@ func (g *Gate) answer(w http.ResponseWriter, r *http.Request, buffer *bytes.Buff
 	if err != nil {
 		return http.StatusOK, seal(request.UID, g.turnAway(request, refuse(badReview, "%v", err)))
 	}
+	request.isOnlyWarned = r.URL.Path == WarnPath
 	response := g.respond(&place.reads, request)
-	if r.URL.Path == WarnPath {
+	if request.isOnlyWarned {
 		admitWithWarnings(response)
 	}
 	return http.StatusOK, seal(request.UID, response)

@@ -22,6 +22,7 @@ const (
 	parentNotFound     = "parent-not-found"
 	liveRead           = "live-read"
 	accessReview       = "access-review"
+	notReserved        = "not-reserved"
 	gateCrashed        = "gate-crashed"
 	gateBusy           = "gate-busy"
 )

@@ -100,11 +100,13 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
 	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll),
 		"What this process runs: all, controllers, webhook or external-backups. "+
-			"A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA. "+
+			"A webhook process relies on the controllers' process to maintain its CA. "+
 			"external-backups serves only ExternalEtcdBackups, and needs no webhook.")
 	flags.StringSliceVar(&o.WatchNamespaces, "watch-namespaces", nil, "Namespaces whose objects the controllers reconcile. Defaults to all namespaces.")
 	flags.BoolVar(&o.DisableEtcd, "disable-etcd", false, "Do not run the controllers for Etcds and their backups and operations.")
 	flags.BoolVar(&o.DisableTalos, "disable-talos", false, "Do not run the controllers for Talos clusters, machines, backups and operations.")
+	flags.BoolVar(&o.DisableReservations, "disable-reservations", false,
+		"Do not reserve the controller's restarts and removals of members. The chart sets this unless componentProtection is Deny.")
 	flags.BoolVar(&o.HideKeyPrefixes, "hide-key-prefixes", false, "Do not report the largest key prefixes of a full database in the Etcd's status.")
 	flags.Var((*byteSize)(&o.ScratchSize), "scratch-size", "Size of the volume for temporary files. The largest snapshot that the manager can handle is a seventh of it.")
 	flags.IntVar(&o.KeepFreePercent, "keep-free-percent", o.KeepFreePercent, "Percentage of the node's disk that backups leave free, plus 1Gi, so that the kubelet evicts no pods. 0 turns the check off.")

@@ -139,7 +139,7 @@ func targetOf(r *http.Request) (t target, isBounded bool) {
 	switch {
 	case t.resource == v1alpha1.ResourceAdmissionRules, !t.isList && t.namespace == "":
 		return t, false // Only administrators write these.
-	case !t.isList && t.resource == "leases":
+	case !t.isList && t.resource == "leases" && !strings.HasSuffix(parts[1], ReservationsSuffix):
 		return t, false // The leader must not lose its lease while it waits behind other reads.
 	case !t.isList:
 		t.weight = maxObject

@@ -58,6 +58,13 @@ func held(ctx context.Context) (_ context.Context, release func()) {
 	return h, h.Release
 }
 
+// DropReads releases the hold of a context, if it has one. It is for a caller that has dropped what it read, and reads it again.
+func DropReads(ctx context.Context) {
+	if h, ok := ctx.Value(holdKey{}).(*Hold); ok {
+		h.Release()
+	}
+}
+
 // Release gives the share back. No read may be in progress.
 func (h *Hold) Release() {
 	if h.isLarge {

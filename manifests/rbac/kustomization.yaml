@@ -9,4 +9,5 @@ resources:
 - talos.yaml
 - certificates.yaml
 - webhook.yaml
+- reservations.yaml
 - users.yaml

@@ -69,12 +69,12 @@ webhooks:
     resources: [admissionrules]
 # These two webhooks protect the objects that belong to an Etcd. They match no request until
 # the manager adds rules, objectSelector and matchConditions, which it does once no older
-# manager is serving.
+# manager is serving. The side effect is the reservation of an admitted deletion.
 - name: components.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: Fail
   matchPolicy: Equivalent
-  sideEffects: None
+  sideEffects: NoneOnDryRun
   timeoutSeconds: 5
   clientConfig:
     service:

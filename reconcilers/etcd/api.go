@@ -59,6 +59,9 @@ type Reconciler struct {
 	// Recovery turns on everything that needs the kinds EtcdBackup and EtcdOperation: restores,
 	// recoveries, and snapshots before changes.
 	Recovery bool
+	// ReserveDisruptions makes the restarts and removals of healthy voters take turns with the deletions that the
+	// webhook admits. It needs permission to write Leases and the status of PodDisruptionBudgets.
+	ReserveDisruptions bool
 	// Lend returns an error unless a store without a Secret may be reached with the process's cloud
 	// identity. If it is nil, none may.
 	Lend func(v1alpha1.Backup) error

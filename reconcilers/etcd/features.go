@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/reservation"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
@@ -109,9 +110,13 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	etcd := r.newRemote(s, &m.remote)
 	observer := &observe.Observer{State: s, Out: out, Memory: &m.observe, Cache: r.cache(), Live: r.Live, Remote: etcd}
 	applier := &apply.Applier{State: s, Memory: m.apply, Client: r.Client, Live: r.Live, Defragmenting: func() *guard.Member { return m.maintenance.Defragmenting }}
+	var reservations *reservation.Book
+	if r.ReserveDisruptions {
+		reservations = &reservation.Book{Live: r.Live, Writer: r.Client}
+	}
 	actor := act.New(s, out, &m.act, act.Clients{
 		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate, Successors: &successor.Checker{State: s, Client: r.Client, Live: r.Live},
-		Dial: func(ctx context.Context, o etcdclient.Options) (act.Conn, error) { return r.dial(ctx, o) },
+		Dial: func(ctx context.Context, o etcdclient.Options) (act.Conn, error) { return r.dial(ctx, o) }, Reservations: reservations,
 	})
 	members := &membership.Reconciler{
 		State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,

@@ -196,8 +196,20 @@ func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.Cr
 	if _, exists := s.objects[keyOf(o, o.GetName())]; exists {
 		return apierrors.NewAlreadyExists(schema.GroupResource{}, o.GetName())
 	}
-	put(s, o.DeepCopyObject().(client.Object))
+	stored := o.DeepCopyObject().(client.Object)
+	put(s, stored)
+	o.SetResourceVersion(stored.GetResourceVersion())
 	return nil
+}
+
+// Update is for the Lease with the reservations.
+func (s *apiStore) Update(_ context.Context, o client.Object, _ ...client.UpdateOption) error {
+	have, err := s.current(o)
+	if err == nil {
+		have.SetAnnotations(o.GetAnnotations())
+		put(s, have)
+	}
+	return err
 }
 
 // Patch changes finalizers, annotations, the data of a Secret, the size of a PVC and the spec of a PersistentVolume.
@@ -273,6 +285,10 @@ func (p storedPart) Patch(ctx context.Context, o client.Object, _ client.Patch, 
 	return p.apiStore.Get(ctx, client.ObjectKeyFromObject(o), o)
 }
 
+func (p storedPart) Update(ctx context.Context, o client.Object, _ ...client.SubResourceUpdateOption) error {
+	return p.Patch(ctx, o, nil)
+}
+
 // Create evicts a pod if the budget has room for that.
 func (p storedPart) Create(ctx context.Context, o, sub client.Object, _ ...client.SubResourceCreateOption) error {
 	healthy := 0
@@ -281,7 +297,10 @@ func (p storedPart) Create(ctx context.Context, o, sub client.Object, _ ...clien
 			healthy++
 		}
 	}
-	least := all[*policyv1.PodDisruptionBudget](p.apiStore)[0].Spec.MinAvailable.IntValue()
+	least := 0
+	for _, pdb := range all[*policyv1.PodDisruptionBudget](p.apiStore) {
+		least = pdb.Spec.MinAvailable.IntValue()
+	}
 	if pod := one[*corev1.Pod](p.apiStore, o.GetName()); pod != nil && (healthy < least || healthy == least && conditions.IsPodReady(pod)) {
 		return apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 	}
@@ -306,6 +325,9 @@ func (s *apiStore) Apply(_ context.Context, a runtime.ApplyConfiguration, given 
 		wanted.SetUID(have.GetUID())
 		wanted.SetDeletionTimestamp(have.GetDeletionTimestamp())
 		wanted.SetCreationTimestamp(have.GetCreationTimestamp())
+	}
+	if pdb, ok := have.(*policyv1.PodDisruptionBudget); ok {
+		wanted.(*policyv1.PodDisruptionBudget).Status = pdb.Status
 	}
 	if set, ok := wanted.(*appsv1.StatefulSet); ok {
 		old, _ := have.(*appsv1.StatefulSet)

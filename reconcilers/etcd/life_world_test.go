@@ -120,7 +120,7 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 	l.names = render.Names{Etcd: e}
 	l.r = &Reconciler{
 		Client: l.apiStore, Live: l.apiStore, Events: l, Clock: l.clock, Log: logr.Discard(), Images: Images{Agent: "agent:1", Etcd: "etcd:{version}"},
-		Dial: l.dial, agents: l,
+		Dial: l.dial, agents: l, ReserveDisruptions: true,
 	}
 	l.oldEntries = func(context.Context, string) (rejoin.Witness, error) { return rejoin.Witness{Answer: rejoin.No}, nil }
 	return l

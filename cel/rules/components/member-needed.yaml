@@ -63,6 +63,30 @@ variables:
 - name: isDown
   expression: '!variables.isReady && !variables.isConnecting'
 
+# A pod on a dead node stays ready if no controller corrects that. status.disks shows which agents the manager reaches while it
+# gets no member list. A manager that reaches nobody proves nothing, so another voter has to confirm that the quorum is lost.
+- name: silentPodNames
+  expression: live.etcd.status.?disks.orValue([]).filter(d, d.state == 'Unknown').map(d, d.name)
+- name: hasWitness
+  expression: |
+    live.etcd.status.?disks.orValue([]).exists(d,
+      d.state == 'Log'
+      && variables.ownVoters.exists(m, m.name == d.name)
+      && live.pods.exists(p, p.metadata.name == d.name && !has(p.metadata.deletionTimestamp)))
+# A pod that became ready during the outage is alive, whatever an outdated status says.
+- name: wasReadyBeforeOutage
+  expression: |
+    oldSelf.status.?conditions.orValue([]).exists(c,
+      c.type == 'Ready' && has(c.lastTransitionTime)
+      && variables.thisVoter.filter(m, has(m.unhealthySince) && timestamp(c.lastTransitionTime) < timestamp(m.unhealthySince)) != [])
+- name: isDead
+  expression: |
+    !variables.voters.exists(m, m.healthy)
+    && oldSelf.metadata.name in variables.silentPodNames
+    && variables.readyPods.all(p, p.metadata.name in variables.silentPodNames)
+    && variables.hasWitness
+    && variables.wasReadyBeforeOutage
+
 # The status can lag behind the pods, so it only ever makes another voter unavailable. If it reports nobody as
 # healthy, the manager may be unable to reach etcd, and a restart is judged by the pods alone.
 - name: ignoresHealth
@@ -78,6 +102,7 @@ variables:
       && !(m.id in variables.removedIDs)
       && m.name in variables.servingPodNames
       && 'data-' + m.name in variables.lastingPVCNames
+      && !reservations.exists(r, r.member == m.name)
     ).size()
 - name: available
   expression: variables.availableOwn + variables.foreignVoters.filter(m, m.healthy && !(m.id in variables.removedIDs)).size()
@@ -93,10 +118,13 @@ variables:
     live.etcd.spec.replicas <= 2
     ? variables.available == variables.voters.size() - variables.thisVoter.size()
     : variables.keepsQuorum && variables.keepsOwnMajority
+
+- name: reservationsOfOthers
+  expression: reservations.filter(r, !variables.thisVoter.exists(m, m.name == r.member)).map(r, ' ' + r.description).join('')
 expression: |
   variables.hasNothingToLose
   || variables.isNoVoter
-  || (variables.isRestart ? variables.isDown || variables.canRestart : variables.keepsQuorum)
+  || (variables.isRestart ? variables.isDown || variables.isDead || variables.canRestart : variables.keepsQuorum)
 message: >-
   Deleting this pod or PVC is refused: the Etcd would lose quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
 messageExpression: |
@@ -105,7 +133,7 @@ messageExpression: |
     : !variables.isRestart
     ? 'Deleting pod %s is refused: its Terminating PVC would be deleted with it, and Etcd %s still needs that data. See the status of the Etcd for the next step.'
     : 'Deleting pod %s is refused: Etcd %s would lose its quorum, because other voters are unhealthy or being deleted. Wait until the Etcd is Ready, and delete one pod at a time. To stop all members, set spec.replicas of the Etcd to 0.'
-  ).format([oldSelf.metadata.name, live.etcd.metadata.name]) + ' (member-needed)'
+  ).format([oldSelf.metadata.name, live.etcd.metadata.name]) + variables.reservationsOfOthers + ' (member-needed)'
 reason: FieldValueForbidden
 fieldPath: .metadata.name
 layers: [webhook]

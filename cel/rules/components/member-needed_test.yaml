@@ -12,6 +12,13 @@ x-members:
 - &sick2 {<<: *m2, healthy: false}
 - &source0 {id: b0, name: old-orders-0, role: voter, healthy: true}
 - &source1 {id: b1, name: orders-old-1, role: voter, healthy: true}
+- &silent0 {<<: *sick0, unhealthySince: &outage '2030-01-02T15:00:00Z'}
+x-outage: &no-quorum
+  old:
+    status:
+      conditions:
+      - &scheduled {type: PodScheduled, status: 'True', lastTransitionTime: &before '2030-01-01T00:00:00Z'}
+      - {type: Ready, status: 'True', lastTransitionTime: *before}
 x-pods:
 - &p0 {metadata: {name: orders-0}, status: *up}
 - &p1 {metadata: {name: orders-1}, status: *up}
@@ -121,6 +128,70 @@ cases:
   live: {etcd: {status: {members: *six}}, pods: [*p0, *p1]}
   expect: deny
 - {<<: *pvc, name: a PVC whose data three foreign voters have, live: {etcd: {status: {members: *six}}, pods: [*p0, *p1]}, expect: allow}
+- name: the deletion of another pod was admitted a moment ago
+  reservations: &pod2 [{member: orders-2, description: The deletion of pod orders-2 was admitted.}]
+  expect: deny
+  message: >-
+    Deleting pod orders-0 is refused: Etcd orders would lose its quorum, because other voters are unhealthy or being deleted.
+    Wait until the Etcd is Ready, and delete one pod at a time. To stop all members, set spec.replicas of the Etcd to 0.
+    The deletion of pod orders-2 was admitted. (member-needed)
+- {name: a repeated request, reservations: &pod0 [{member: orders-0, description: Its own.}], expect: allow}
+- {name: a repeated request after another pod has failed, reservations: *pod0, live: {pods: [*p0, *p1, *down2]}, expect: deny}
+- {name: a pod that is down beside a reservation, old: {status: *down}, reservations: *pod2, expect: allow}
+- name: a PVC beside a reservation
+  resource: v1/persistentvolumeclaims
+  old: {metadata: {name: data-orders-0}, status: {phase: Bound, conditions: null}}
+  reservations: *pod2
+  expect: deny
+  messageContains: delete the Etcd first. The deletion of pod orders-2 was admitted.
+- name: a dead pod that is still ready
+  <<: *no-quorum
+  live:
+    etcd:
+      status: &two-dead
+        members: [*silent0, *sick1, *sick2]
+        disks: [&dead0 {name: orders-0, state: Unknown}, &dead1 {name: orders-1, state: Unknown}, &log2 {name: orders-2, state: Log}]
+    pods: &survivor [*p0, *p1, *down2]
+  expect: allow
+- name: the second dead pod
+  <<: *no-quorum
+  live: {etcd: {status: *two-dead}, pods: [*p0, {metadata: {name: orders-1, deletionTimestamp: *now}, status: *up}, *down2]}
+  expect: allow
+- {<<: *pvc, name: the PVC of a dead pod, live: {etcd: {status: *two-dead}, pods: *survivor}, expect: deny}
+- name: the manager reaches no agent either
+  <<: *no-quorum
+  live: {etcd: {status: {<<: *two-dead, disks: [*dead0, *dead1, {name: orders-2, state: Unknown}]}}, pods: *survivor}
+  expect: deny
+- name: the agent of the pod answers
+  <<: *no-quorum
+  live: {etcd: {status: {<<: *two-dead, disks: [{name: orders-0, state: Log}, *dead1, *log2]}}, pods: [*p1, *down2]}
+  expect: deny
+- name: another ready pod answers
+  <<: *no-quorum
+  live: {etcd: {status: {<<: *two-dead, disks: [*dead0, {name: orders-1, state: Log}, *log2]}}, pods: *survivor}
+  expect: deny
+- name: the witness is no voter
+  <<: *no-quorum
+  live: {etcd: {status: {<<: *two-dead, members: [*silent0, *sick1, {<<: *sick2, role: learner}]}}, pods: [*p0, *down2]}
+  expect: deny
+- {<<: *no-quorum, name: the witness is gone, live: {etcd: {status: *two-dead}, pods: [*p0, *p1]}, expect: deny}
+- name: the witness is being deleted
+  <<: *no-quorum
+  live: {etcd: {status: *two-dead}, pods: [*p0, *p1, {metadata: {name: orders-2, deletionTimestamp: *now}, status: *down}]}
+  expect: deny
+- name: a voter is healthy despite the outdated disks
+  <<: *no-quorum
+  live: {etcd: {status: {<<: *two-dead, members: [*silent0, *m1, *sick2]}}, pods: *survivor}
+  expect: deny
+- name: the pod became ready after the outage began
+  old: {status: {conditions: [*scheduled, {type: Ready, status: 'True', lastTransitionTime: *outage}]}}
+  live: {etcd: {status: *two-dead}, pods: *survivor}
+  expect: deny
+- {name: the pod does not say since when it is ready, live: {etcd: {status: *two-dead}, pods: *survivor}, expect: deny}
+- name: the start of the outage is unknown
+  <<: *no-quorum
+  live: {etcd: {status: {<<: *two-dead, members: [*sick0, *sick1, *sick2]}}, pods: *survivor}
+  expect: deny
 - {name: a pod after its PVC, live: {pvcs: [*terminating0, *c1, *c2]}, expect: allow}
 - <<: *last-copy
   name: the last survivor's pod after its PVC

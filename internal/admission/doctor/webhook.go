@@ -109,7 +109,7 @@ func judgeSettings(e admissionregistrationv1.ValidatingWebhook) []Finding {
 	add(timeoutOf(e) > maxTimeout, Warning, "has timeoutSeconds %d, expected at most %d", timeoutOf(e), maxTimeout)
 	add(equivalent != nil && *equivalent != admissionregistrationv1.Equivalent, Failed,
 		"does not have matchPolicy Equivalent, so requests for another API version bypass the webhook")
-	add(e.SideEffects == nil || *e.SideEffects != admissionregistrationv1.SideEffectClassNone, Warning,
+	add(e.SideEffects == nil || !slices.Contains(dryRunnable, *e.SideEffects), Warning,
 		"does not declare sideEffects None, so dry-run requests are refused")
 	add(!slices.Contains(e.AdmissionReviewVersions, "v1"), Failed, "does not accept AdmissionReview v1")
 	return findings
@@ -148,3 +148,6 @@ func excludedByName(selector *metav1.LabelSelector) (names []string) {
 	}
 	return names
 }
+
+// dryRunnable are the side effects with which the API server sends a webhook its dry runs.
+var dryRunnable = []admissionregistrationv1.SideEffectClass{admissionregistrationv1.SideEffectClassNone, admissionregistrationv1.SideEffectClassNoneOnDryRun}

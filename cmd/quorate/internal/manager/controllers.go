@@ -293,6 +293,7 @@ func (c *controllers) etcds(m term) error {
 		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("etcd"), Metrics: c.metrics,
 		Images: etcd.Images{Agent: m.agentImage, Etcd: c.options.EtcdImage}, LearnerGrace: c.options.LearnerGrace, Gate: m.gate,
+		ReserveDisruptions: !c.options.DisableReservations,
 	}
 	if !c.options.HideKeyPrefixes {
 		c.members.Worker = &snapshot.Worker{}

@@ -22,9 +22,13 @@ func newGate(o Options, engine *cel.Engine, own *userrules.Store, metrics *webho
 	if err != nil {
 		return nil, err
 	}
+	reservations, err := kube.NewReservationClient(o.Config)
+	if err != nil {
+		return nil, err
+	}
 	return webhooks.New(webhooks.Options{
 		Judge: engine, Own: own, Resources: resources.WithBuiltIns(own.BuiltIn), Live: own.Live, Access: access,
-		Controller: o.Identity(), Metrics: metrics, Log: o.Log.WithName("gate"),
+		Reservations: reservations, Controller: o.Identity(), Metrics: metrics, Log: o.Log.WithName("gate"),
 	})
 }
 

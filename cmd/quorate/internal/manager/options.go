@@ -102,6 +102,8 @@ type Options struct {
 	WatchNamespaces []string
 	// DisableEtcd and DisableTalos leave out the controllers of those kinds.
 	DisableEtcd, DisableTalos bool
+	// DisableReservations keeps the Etcd controller from reserving its restarts and removals.
+	DisableReservations bool
 	// HideKeyPrefixes keeps the largest key prefixes of a full database out of the status.
 	HideKeyPrefixes bool
 	// ScratchSize is the size of the volume for temporary files, in bytes. 0 is no limit.

@@ -69,6 +69,9 @@ spec:
         - --disable-{{ $kind }}
         {{- end }}
         {{- end }}
+        {{- if ne (toString .Values.componentProtection) "Deny" }}
+        - --disable-reservations
+        {{- end }}
         {{- if not (include "quorate.isOn" .Values.reportKeyPrefixes) }}
         - --hide-key-prefixes
         {{- end }}

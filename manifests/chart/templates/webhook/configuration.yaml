@@ -62,13 +62,13 @@ webhooks:
 {{- $warn := eq .Values.componentProtection "Warn" }}
 # These two webhooks protect the objects that belong to an Etcd. They match no request until
 # the manager adds rules, objectSelector and matchConditions, which it does once no older
-# manager is serving.
+# manager is serving. The side effect is the reservation of an admitted deletion.
 {{- range list "components" "scale.components" }}
 - name: {{ . }}.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: {{ ternary "Ignore" "Fail" $warn }}
   matchPolicy: Equivalent
-  sideEffects: None
+  sideEffects: {{ ternary "NoneOnDryRun" "None" (and (not $warn) (eq . "components")) }}
   timeoutSeconds: 5
   {{- with $.Values.watchNamespaces }}
   namespaceSelector:

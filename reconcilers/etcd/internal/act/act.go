@@ -1,5 +1,5 @@
 // Package act makes every destructive call of the Etcd controller: it removes members, moves the
-// leader, deletes and evicts pods, and deletes PVCs and the StatefulSet. It enforces six rules, so
+// leader, deletes and evicts pods, and deletes PVCs and the StatefulSet. It enforces seven rules, so
 // that no feature has to remember them:
 //
 //   - Nothing is destroyed during a restore of the Kubernetes cluster.
@@ -9,6 +9,7 @@
 //   - No healthy pod is stopped, and no healthy member replaced, unless its successor can start.
 //   - While the members have different data, none that may have the only good copy is restarted or removed.
 //   - No voter is restarted that a shared cluster needs, even if only because the other side may evict a pod.
+//   - A healthy voter is stopped or removed only with a reservation, so that this cannot add up with users' deletions and evictions.
 //
 // The linter rejects such calls in the controller's other packages.
 package act
@@ -26,6 +27,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/reservation"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -59,6 +61,8 @@ type Clients struct {
 	Successors *successor.Checker
 	// Interlock is nil if this manager never restores Kubernetes.
 	Interlock cycle.Gate
+	// Reservations is nil if the webhook refuses no deletions.
+	Reservations *reservation.Book
 }
 
 // Actor allows the destructive action of one reconcile.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/reservation"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -38,11 +39,14 @@ func (a *Action) call(do func() error) error {
 // Reserve takes the turn without a call, for an action that has recorded its intent and continues in the next reconcile.
 func (a *Action) Reserve() error { return a.call(func() error { return nil }) }
 
-func (a *Action) stopPod(ctx context.Context, pod *corev1.Pod, do func() error) error {
+func (a *Action) stopPod(ctx context.Context, pod *corev1.Pod, isEviction bool, do func() error) error {
 	if ordinal, own := a.actor.state.Names.Ordinal(pod.Name); own && a.actor.state.HoldsNeededData(ordinal) {
 		return fmt.Errorf("stop pod %s: %w", pod.Name, errDataNeeded)
 	}
 	if err := a.actor.CheckRestart(ctx, pod); err != nil {
+		return err
+	}
+	if err := a.actor.reserveRestart(ctx, pod, isEviction); err != nil {
 		return err
 	}
 	return a.call(do)
@@ -50,7 +54,7 @@ func (a *Action) stopPod(ctx context.Context, pod *corev1.Pod, do func() error) 
 
 // DeletePod deletes a pod without asking its PodDisruptionBudgets.
 func (a *Action) DeletePod(ctx context.Context, pod *corev1.Pod, options ...client.DeleteOption) error {
-	return a.stopPod(ctx, pod, func() error { return a.actor.delete(ctx, pod, options...) })
+	return a.stopPod(ctx, pod, false, func() error { return a.actor.delete(ctx, pod, options...) })
 }
 
 // evictionTimeout outlasts a webhook that never answers. It also bounds the retries that client-go
@@ -59,7 +63,7 @@ const evictionTimeout = 35 * time.Second
 
 // EvictPod evicts a pod, and returns the API server's error as it is.
 func (a *Action) EvictPod(ctx context.Context, pod *corev1.Pod) error {
-	return a.stopPod(ctx, pod, func() error {
+	return a.stopPod(ctx, pod, true, func() error {
 		ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
 		defer cancel()
 		return a.actor.clients.Kubernetes.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
@@ -90,6 +94,9 @@ func (a *Action) DeleteUnchangedPVC(ctx context.Context, pvc *corev1.PersistentV
 // RemoveMember asks the members at these client URLs to remove a member.
 func (a *Action) RemoveMember(ctx context.Context, urls []string, m guard.Member) error {
 	if err := a.actor.CheckRemoval(ctx, m); err != nil {
+		return err
+	}
+	if err := a.actor.reserve(ctx, m, "remove member "+m.Label(), reservation.Stop{Action: reservation.Remove}); err != nil {
 		return err
 	}
 	return a.callEtcd(ctx, urls, func(conn Conn) error { return conn.Remove(ctx, m.ID) })

@@ -97,10 +97,11 @@ func isAvailable(pod *corev1.Pod) bool {
 }
 
 // unreliablePods counts the available pods that the quorum cannot rely on, because their members
-// have wrong data, or are being replaced or removed.
+// have wrong data, or are being replaced or removed. It leaves out a pod for which the deletion of its PVC
+// has left a reservation in the PDB, because the budget would pay for that pod twice.
 func unreliablePods(s *state.Observed) (count int) {
 	for i := range render.MaxOrdinals {
-		if !isAvailable(s.Pod(i)) {
+		if !isAvailable(s.Pod(i)) || s.HasTerminatingPVC(i) && slices.Contains(s.Disrupted, s.Names.Pod(i)) {
 			continue
 		}
 		m, listed := s.Member(i)

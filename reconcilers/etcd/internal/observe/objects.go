@@ -12,8 +12,10 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/internal/reservation"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -72,6 +74,18 @@ func (o *Observer) ReadNamespace(ctx context.Context) {
 
 // RefreshPods reads the pods and the PVCs again, past the cache.
 func (o *Observer) RefreshPods(ctx context.Context) error { return ReadPods(ctx, o.Live, o.State) }
+
+// ReadDisrupted reads which pods the PDB takes for disrupted. Without that answer, the PDB only becomes stricter.
+func (o *Observer) ReadDisrupted(ctx context.Context) {
+	s, pdb := o.State, &policyv1.PodDisruptionBudget{}
+	s.Disrupted = nil
+	if len(s.TerminatingVoters()) == 0 || o.Live.Get(ctx, client.ObjectKeyFromObject(s.Etcd), pdb) != nil {
+		return
+	}
+	if s.Disrupted = reservation.Counted(pdb, s.Clock.Now()); len(s.Disrupted) > 0 {
+		o.Out.AgainWithin(state.RequeueBlocked) // The PDB's spec has to take over before the entries expire.
+	}
+}
 
 // ReadPods reads the pods and the PVCs into s.
 func ReadPods(ctx context.Context, from client.Reader, s *state.Observed) error {

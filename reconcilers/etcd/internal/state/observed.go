@@ -38,6 +38,8 @@ type Observed struct {
 	Set  *appsv1.StatefulSet
 	Pods []corev1.Pod
 	PVCs []corev1.PersistentVolumeClaim
+	// Disrupted names the pods that the PDB's status already takes for disrupted. It is read only while a PVC is Terminating.
+	Disrupted []string
 	// PodCreationFailure is why the StatefulSet controller cannot create a missing pod.
 	PodCreationFailure string
 	// PodEvents and Agents have what events and agents say about pods with a problem, by the pod's name.

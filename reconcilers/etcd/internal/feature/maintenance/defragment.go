@@ -66,6 +66,8 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 		return r.defragmentOnline(ctx, m)
 	}
 	switch refusal, err := r.Restart(ctx, action, pod); {
+	case errors.Is(err, act.ErrDisrupted):
+		return nil
 	case err != nil:
 		return defragmentError{err, m.Label()}
 	case refusal == "":

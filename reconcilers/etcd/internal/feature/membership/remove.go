@@ -81,6 +81,7 @@ func (r *Reconciler) removeMember(ctx context.Context, action *act.Action, leavi
 		urls = r.State.VoterURLs()
 	}
 	switch err := action.RemoveMember(ctx, urls, m); {
+	case errors.Is(err, act.ErrDisrupted): // The status says what the removal waits for.
 	case errors.Is(err, etcdclient.ErrUnhealthy) && isRecentlyIntended(r.State, m):
 		r.Out.Await(fmt.Sprintf("Waiting to remove member %s: etcd requires its members to have been connected for a few seconds.", m.Label()))
 	case errors.Is(err, etcdclient.ErrUnhealthy):

@@ -70,17 +70,19 @@ func (r *Reconciler) Restart(ctx context.Context, action *act.Action, pod *corev
 	if noSpare {
 		pdbs = slices.DeleteFunc(pdbs, func(b policyv1.PodDisruptionBudget) bool { return r.State.Owns(&b) })
 	}
-	if noSpare || len(pdbs) > 1 {
-		if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 {
-			return fmt.Sprintf("PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pdbs[i].Name), nil
-		}
+	mustDelete := noSpare || len(pdbs) > 1
+	// Without its own PDB, an eviction that is bound to fail would keep renewing a reservation.
+	if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 && (mustDelete || !r.State.Owns(&pdbs[i]) && conditions.IsPodReady(pod)) {
+		return fmt.Sprintf("PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pdbs[i].Name), nil
+	}
+	if mustDelete {
 		return "", action.DeletePod(ctx, pod)
 	}
 	if i := slices.IndexFunc(pdbs, isUnprocessed); i >= 0 { // The eviction would block for ten seconds.
 		return fmt.Sprintf("Kubernetes has not yet processed a change of PodDisruptionBudget %s.", pdbs[i].Name), nil
 	}
 	switch err := action.EvictPod(ctx, pod); {
-	case errors.Is(err, act.ErrNoSuccessor):
+	case errors.Is(err, act.ErrNoSuccessor), errors.Is(err, act.ErrDisrupted):
 		return "", err
 	case err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err):
 		return "the eviction failed: " + conditions.Sentence(err), nil

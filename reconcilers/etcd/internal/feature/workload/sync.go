@@ -90,6 +90,7 @@ func (r *Reconciler) syncPDB(ctx context.Context) error {
 	if !desired.WantsPDB(r.State) {
 		return r.deletePDB(ctx)
 	}
+	r.Observe.ReadDisrupted(ctx)
 	wanted := desired.PDB(r.State)
 	if equality.Semantic.DeepEqual(wanted, r.appliedPDB) {
 		return nil

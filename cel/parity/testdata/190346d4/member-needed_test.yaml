@@ -1,0 +1,141 @@
+rule: member-needed
+x-status:
+- &up {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'True'}]}
+- &down {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'False'}]}
+- &connecting {<<: *down, containerStatuses: [{name: etcd, ready: true}, {name: guard, ready: false}]}
+x-members:
+- &m0 {id: a0, name: orders-0, role: voter, healthy: true}
+- &m1 {id: a1, name: orders-1, role: voter, healthy: true}
+- &m2 {id: a2, name: orders-2, role: voter, healthy: true}
+- &sick0 {<<: *m0, healthy: false}
+- &sick1 {<<: *m1, healthy: false}
+- &sick2 {<<: *m2, healthy: false}
+- &source0 {id: b0, name: old-orders-0, role: voter, healthy: true}
+- &source1 {id: b1, name: orders-old-1, role: voter, healthy: true}
+x-pods:
+- &p0 {metadata: {name: orders-0}, status: *up}
+- &p1 {metadata: {name: orders-1}, status: *up}
+- &p2 {metadata: {name: orders-2}, status: *up}
+- &down2 {metadata: {name: orders-2}, status: *down}
+x-pvcs:
+- &c0 {metadata: {name: data-orders-0}}
+- &c1 {metadata: {name: data-orders-1}}
+- &c2 {metadata: {name: data-orders-2}}
+- &terminating0 {metadata: {name: data-orders-0, deletionTimestamp: &now '2030-01-02T15:04:05Z'}}
+- &terminating2 {metadata: {name: data-orders-2, deletionTimestamp: *now}}
+x-pvc: &pvc
+  resource: v1/persistentvolumeclaims
+  old: {metadata: {name: data-orders-0}, status: {phase: Bound, conditions: null}}
+  message: >-
+    Deleting PVC data-orders-0 is refused: Etcd orders could lose data, because its other voters do not form a quorum without this member. You can replace one PVC at a time in a Ready Etcd with three or more members. To delete all data, delete the Etcd first. (member-needed)
+x-last-copy: &last-copy
+  expect: deny
+  message: >-
+    Deleting pod orders-0 is refused: its Terminating PVC would be deleted with it, and Etcd orders still needs that data. See the status of the Etcd for the next step. (member-needed)
+defaults:
+  operation: DELETE
+  old: {metadata: {name: orders-0, labels: {app.kubernetes.io/instance: orders}}, status: *up}
+  live:
+    etcd: {spec: {replicas: 3}, status: {clusterID: c1, members: [*m0, *m1, *m2]}}
+    pods: [*p0, *p1, *p2]
+    pvcs: [*c0, *c1, *c2]
+  message: >-
+    Deleting pod orders-0 is refused: Etcd orders would lose its quorum, because other voters are unhealthy or being deleted. Wait until the Etcd is Ready, and delete one pod at a time. To stop all members, set spec.replicas of the Etcd to 0. (member-needed)
+cases:
+- {name: one pod of three, expect: allow}
+- {name: another pod is not ready, live: {pods: [*p0, *p1, *down2]}, expect: deny}
+- {name: another pod has no status yet, live: {pods: [*p0, *p1, {metadata: {name: orders-2}, status: {}}]}, expect: deny}
+- {name: another pod is gone, live: {pods: [*p0, *p1]}, expect: deny}
+- name: the second pod of a delete --all
+  live: {pods: [*p0, *p1, {metadata: {name: orders-2, deletionTimestamp: *now}, status: *up}]}
+  expect: deny
+- {name: another PVC is Terminating, live: {pvcs: [*c0, *c1, *terminating2]}, expect: deny}
+- {name: another member is unhealthy although its pod is ready, live: {etcd: {status: {members: [*m0, *m1, *sick2]}}}, expect: deny}
+- {name: the manager reaches no member, live: {etcd: {status: {members: [*sick0, *sick1, *sick2]}}}, expect: allow}
+- name: another member is about to be removed
+  live: {etcd: {status: {removedMembers: [{id: a2, clusterID: c1, state: intended}]}}}
+  expect: deny
+- name: an earlier member was removed
+  live: {etcd: {status: {removedMembers: [{id: f2, clusterID: c1, state: confirmed}]}}}
+  expect: allow
+- {name: another member rejoins as a learner, live: {etcd: {status: {members: [*m0, *m1, {<<: *m2, role: learner}]}}}, expect: deny}
+- name: the learner's own pod
+  live: {etcd: {status: {members: [{<<: *m0, role: learner}, *m1, *sick2]}}}
+  expect: allow
+- {name: a pod that is down, old: {status: *down}, live: {pods: [*down2]}, expect: allow}
+- {name: a pod that is down beside a Terminating PVC, old: {status: *down}, live: {pvcs: [*c0, *c1, *terminating2]}, expect: allow}
+- {name: a new pod that waits for a voter that is down, old: {status: *connecting}, live: {pods: [*p1, *down2]}, expect: deny}
+- {name: a new pod that the others can spare, old: {status: *connecting}, live: {pods: [*p1, *p2]}, expect: allow}
+- {name: a new pod without a quorum, old: {status: *connecting}, live: {pods: [*down2]}, expect: allow}
+- name: a new pod whose member is unhealthy
+  old: {status: *connecting}
+  live: {etcd: {status: {members: [*sick0, *m1, *sick2]}}, pods: [*p1, *down2]}
+  expect: allow
+- name: a pod that a user's sidecar keeps unready
+  old: {status: {<<: *down, containerStatuses: [{name: guard, ready: true}, {name: proxy, ready: false}]}}
+  live: {pods: [*p1, *down2]}
+  expect: allow
+- {name: a pod that has no status yet, old: {status: {conditions: null}}, live: {pods: []}, expect: allow}
+- {name: a Terminating pod by force, old: {metadata: {deletionTimestamp: *now}}, live: {pods: []}, expect: allow}
+- {name: the only member's pod, live: {etcd: {spec: {replicas: 1}, status: {members: [*m0]}}}, expect: allow}
+- {name: one pod of two, live: {etcd: {spec: {replicas: 2}, status: {members: [*m0, *m1]}}}, expect: allow}
+- {name: the second pod of two, live: {etcd: {spec: {replicas: 2}, status: {members: [*m0, *m1]}}, pods: [*p0]}, expect: deny}
+- name: one pod of five while another is down
+  live:
+    etcd: {spec: {replicas: 5}, status: {members: [*m0, *m1, *sick2, {<<: *m1, id: a3, name: orders-3}, {<<: *m1, id: a4, name: orders-4}]}}
+    pods: [*p0, *p1, {metadata: {name: orders-3}, status: *up}, {metadata: {name: orders-4}, status: *up}]
+    pvcs: [*c0, *c1, {metadata: {name: data-orders-3}}, {metadata: {name: data-orders-4}}]
+  expect: allow
+- name: a second pod of three beside two foreign voters
+  live: {etcd: {status: {members: [*m0, *m1, *sick2, *source0, *source1]}}}
+  expect: deny
+- name: one pod of the two voters that a source has left
+  live: {etcd: {status: {members: [*m0, *m1, *source0, *source1, {<<: *source1, id: b2}]}}}
+  expect: deny
+- name: members of a source count by their health
+  live: {etcd: {status: {members: [*m0, *source0, {<<: *source1, healthy: false}]}}}
+  expect: deny
+- name: a foreign voter whose health is unknown counts as down
+  live: {etcd: {status: {members: [*sick0, *sick1, *sick2, {<<: *source0, healthy: false}]}}}
+  expect: deny
+- name: a foreign voter with the name of this pod
+  live: {etcd: {status: {members: [*m0, *m1, *m2, {<<: *source0, name: orders-0}], foreignMembers: &b0 [{id: b0, role: voter, reachability: Reachable}]}}}
+  expect: allow
+- name: the pod of a removed member whose name a foreign voter has
+  live: {etcd: {status: {members: [*m1, {<<: *source0, name: orders-0}], foreignMembers: *b0}}}
+  expect: allow
+- name: a foreign voter does not stand in for the pod that has its name
+  live: {etcd: {status: {members: [*m0, *m1, *m2, {<<: *source0, name: orders-2}], foreignMembers: *b0}}, pods: [*p0, *p1]}
+  expect: deny
+- name: one pod of three beside three foreign voters
+  live: {etcd: {status: {members: &six [*m0, *m1, *m2, *source0, *source1, {<<: *source1, id: b2}]}}}
+  expect: allow
+- name: a second pod of three, while the other side may evict one of its three
+  live: {etcd: {status: {members: *six}}, pods: [*p0, *p1]}
+  expect: deny
+- {<<: *pvc, name: a PVC whose data three foreign voters have, live: {etcd: {status: {members: *six}}, pods: [*p0, *p1]}, expect: allow}
+- {name: a pod after its PVC, live: {pvcs: [*terminating0, *c1, *c2]}, expect: allow}
+- <<: *last-copy
+  name: the last survivor's pod after its PVC
+  old: {status: *down}
+  live: {pods: [], pvcs: [*terminating0, *c1, *c2]}
+- <<: *last-copy
+  name: the only member's pod after its PVC
+  live: {etcd: {spec: {replicas: 1}, status: {members: [*m0]}}, pvcs: [*terminating0]}
+- {<<: *pvc, name: one PVC of three, expect: allow}
+- {<<: *pvc, name: the second PVC of a delete --all, live: {pvcs: [*c0, *c1, *terminating2]}, expect: deny}
+- {<<: *pvc, name: a PVC while another pod is down, live: {pods: [*p0, *p1, *down2]}, expect: deny}
+- {<<: *pvc, name: a PVC while no member answers, live: {etcd: {status: {members: [*sick0, *sick1, *sick2]}}}, expect: deny}
+- {<<: *pvc, name: the only member's PVC, live: {etcd: {spec: {replicas: 1}, status: {members: [*m0]}}}, expect: deny}
+- {<<: *pvc, name: a PVC of a hibernated Etcd, live: {etcd: {spec: {replicas: 0}}, pods: []}, expect: deny}
+- {<<: *pvc, name: a PVC before a restored cluster lists its members, live: {etcd: {status: {members: null}}}, expect: deny}
+- {<<: *pvc, name: the PVC of an unhealthy member, live: {etcd: {status: {members: [*sick0, *m1, *m2]}}}, expect: allow}
+- {<<: *pvc, name: the PVC of a removed member, live: {etcd: {status: {members: [*m1, *sick2]}}}, expect: allow}
+- {<<: *pvc, name: a kept PVC of a deleted Etcd, live: {etcd: null, pods: []}, expect: allow}
+- {<<: *pvc, name: a kept PVC that keeps a new Etcd from forming, live: {etcd: {status: {clusterID: null, members: null}}}, expect: allow}
+- {<<: *pvc, name: a PVC of an Etcd that is being deleted, live: {etcd: {metadata: {deletionTimestamp: *now}}, pods: []}, expect: allow}
+- <<: *pvc
+  name: a PVC without a volume
+  old: {metadata: {name: data-orders-0}, status: {phase: Pending, conditions: null}}
+  live: {pods: []}
+  expect: allow

@@ -1,0 +1,136 @@
+package reservation
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/kube"
+)
+
+// ErrConflict means that the Record has changed since it was read, so the decision has to be made again.
+var ErrConflict = errors.New("another disruption was reserved at the same time")
+
+// Book reads and writes the Records.
+type Book struct {
+	// Live must not be a cache.
+	Live   client.Reader
+	Writer interface {
+		client.Writer
+		client.StatusClient
+	}
+}
+
+// labelsOf returns the labels of an Etcd's objects.
+func labelsOf(etcd string) map[string]string {
+	return map[string]string{"app.kubernetes.io/name": "etcd", "app.kubernetes.io/managed-by": "quorate", InstanceLabel: etcd}
+}
+
+// InstanceLabel has the name of the Etcd that an object belongs to.
+const InstanceLabel = "app.kubernetes.io/instance"
+
+// Read returns the Record of an Etcd. A PDB that only has the Etcd's name is no part of it.
+func (b Book) Read(ctx context.Context, etcd types.NamespacedName) (*Record, error) {
+	pdb, lease := &policyv1.PodDisruptionBudget{}, &coordinationv1.Lease{}
+	var pdbErr error
+	var both sync.WaitGroup
+	both.Go(func() { pdbErr = b.Live.Get(ctx, etcd, pdb) })
+	leaseErr := b.Live.Get(ctx, types.NamespacedName{Namespace: etcd.Namespace, Name: etcd.Name + kube.ReservationsSuffix}, lease)
+	both.Wait()
+	if err := cmp.Or(client.IgnoreNotFound(pdbErr), client.IgnoreNotFound(leaseErr)); err != nil {
+		return nil, fmt.Errorf("read the reserved disruptions of Etcd %s: %w", etcd.Name, err)
+	}
+	if pdbErr != nil || !labels.SelectorFromSet(labelsOf(etcd.Name)).Matches(labels.Set(pdb.Labels)) {
+		pdb = nil
+	}
+	if leaseErr != nil {
+		lease = nil
+	}
+	return newRecord(pdb, lease), nil
+}
+
+// Check returns ErrTooManyUnused if Reserve would. It is for a dry run.
+func (r *Record) Check(wanted Entry, present Present, now time.Time) error {
+	_, _, err := r.with(wanted, present, now)
+	return err
+}
+
+// Reserve adds a reservation to a Record, or returns ErrConflict. The Record cannot be used afterwards.
+//
+// The PDB is written first, because evictions compete only there. In the other order, two deletions could
+// refuse each other for their entries in the Lease, after both have lost to an eviction. No entry is ever
+// taken back, because a repeated request may rely on it.
+func (b Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wanted Entry, present Present, now time.Time) error {
+	entry, entries, err := r.with(wanted, present, now)
+	if err != nil {
+		return err
+	}
+	if r.lease == nil { // If a quota or a policy refuses the Lease, nothing would bound the entries in the PDB.
+		r.lease = newLease(etcd)
+		if err := b.Writer.Create(ctx, r.lease); err != nil {
+			return failure("create Lease "+r.lease.Name, err)
+		}
+	}
+	if r.pdb != nil && entry.Member != "" && addToPDB(&r.pdb.Status, entry) {
+		if err := b.Writer.Status().Update(ctx, r.pdb); err != nil {
+			return failure("update the status of PodDisruptionBudget "+etcd.GetName(), err)
+		}
+	}
+	if slices.Equal(entries, r.entries) {
+		return nil
+	}
+	text, err := json.Marshal(entries)
+	if err == nil {
+		metav1.SetMetaDataAnnotation(&r.lease.ObjectMeta, annotation, string(text))
+		err = b.Writer.Update(ctx, r.lease)
+	}
+	return failure("update Lease "+etcd.GetName()+kube.ReservationsSuffix, err)
+}
+
+// addToPDB does what the eviction API does, and reports whether the status has changed.
+func addToPDB(status *policyv1.PodDisruptionBudgetStatus, e Entry) bool {
+	at, isListed := status.DisruptedPods[e.Member]
+	if isListed && !at.Time.Before(e.At) && isWithin(Lifetime, at.Time, e.At) {
+		return false
+	}
+	if !isListed {
+		status.DisruptionsAllowed = max(status.DisruptionsAllowed-1, 0)
+	}
+	if status.DisruptedPods == nil {
+		status.DisruptedPods = map[string]metav1.Time{}
+	}
+	status.DisruptedPods[e.Member] = metav1.NewTime(e.At)
+	return true
+}
+
+// newLease does not block the Etcd's deletion, which would need a permission on the Etcd.
+func newLease(etcd metav1.Object) *coordinationv1.Lease {
+	return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
+		Namespace: etcd.GetNamespace(), Name: etcd.GetName() + kube.ReservationsSuffix, Labels: labelsOf(etcd.GetName()),
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Etcd", Name: etcd.GetName(), UID: etcd.GetUID()}},
+	}}
+}
+
+func failure(action string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
+		return ErrConflict
+	}
+	return fmt.Errorf("%s: %w", action, err)
+}

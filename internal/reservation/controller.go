@@ -1,0 +1,108 @@
+package reservation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
+)
+
+// Stop is the controller's wish to restart or remove a healthy voter.
+type Stop struct {
+	Etcd metav1.Object
+	// Members is the member list that the controller has decided on, and Pods names the pod of each own member, by its ID.
+	Members []guard.Member
+	Pods    map[uint64]string
+	// DeletedPVCs names the pods whose PVCs the controller has known to be Terminating.
+	DeletedPVCs []string
+	Member      uint64
+	// Action is Restart or Remove.
+	Action Action
+	// IsEviction is set for a restart that the eviction API reserves itself, if the Etcd has a PDB.
+	IsEviction bool
+}
+
+// ReserveStop makes one attempt to reserve a Stop. It returns why the controller has to wait, as sentences, or nothing.
+func (b Book) ReserveStop(ctx context.Context, stop Stop, now time.Time) (obstacle string, _ error) {
+	etcd := types.NamespacedName{Namespace: stop.Etcd.GetNamespace(), Name: stop.Etcd.GetName()}
+	record, err := b.Read(ctx, etcd)
+	if err != nil || stop.IsEviction && record.pdb != nil {
+		return "", err
+	}
+	var pods corev1.PodList
+	var pvcs corev1.PersistentVolumeClaimList
+	for _, list := range []client.ObjectList{&pods, &pvcs} {
+		if err := b.Live.List(ctx, list, client.InNamespace(etcd.Namespace), client.MatchingLabels(labelsOf(etcd.Name))); err != nil {
+			return "", fmt.Errorf("list the pods and the PVCs: %w", err)
+		}
+	}
+	// A member without a pod here holds nothing. Its entry only makes a webhook read the status again, which has the removal.
+	present, wanted := Present{}, Entry{Member: stop.Pods[stop.Member], Action: stop.Action, UID: types.UID(fmt.Sprintf("%x", stop.Member))}
+	for _, pvc := range pvcs.Items {
+		present[pvc.UID] = pvc.DeletionTimestamp.IsZero()
+	}
+	for _, pod := range pods.Items {
+		present[pod.UID] = pod.DeletionTimestamp.IsZero()
+		if pod.Name == wanted.Member {
+			wanted.UID = pod.UID
+		}
+	}
+	if obstacle := stop.obstacle(pods.Items, pvcs.Items, record.Open(present, now)); obstacle != "" {
+		return obstacle, nil
+	}
+	return "", b.Reserve(ctx, stop.Etcd, record, wanted, present, now)
+}
+
+// obstacle repeats the controller's decision without the members that were disrupted since the member list was read, or may be.
+// It leaves alone a stop that was unsafe before, because the controller chooses an outage if nothing else can heal the cluster.
+func (s Stop) obstacle(pods []corev1.Pod, pvcs []corev1.PersistentVolumeClaim, open []cel.Reservation) string {
+	members, causes := slices.Clone(s.Members), []string{}
+	for i, m := range members {
+		name, isOwn := s.Pods[m.ID]
+		if !isOwn || m.ID == s.Member || !m.Healthy || m.Learner {
+			continue
+		}
+		isDeleted := func(c corev1.PersistentVolumeClaim) bool {
+			return c.Name == "data-"+name && !c.DeletionTimestamp.IsZero()
+		}
+		switch at := slices.IndexFunc(open, func(r cel.Reservation) bool { return r.Member == name }); {
+		case at >= 0:
+			causes = append(causes, open[at].Description)
+		case !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == name && isServing(&p) }):
+			causes = append(causes, "Pod "+name+" is stopping or not ready.")
+		case slices.ContainsFunc(pvcs, isDeleted) && !slices.Contains(s.DeletedPVCs, name):
+			causes = append(causes, "PVC data-"+name+" has just been deleted.")
+		default:
+			continue
+		}
+		members[i].Healthy = false
+	}
+	if !s.isSafe(s.Members) || s.isSafe(members) {
+		return ""
+	}
+	return strings.Join(causes, " ")
+}
+
+func (s Stop) isSafe(members []guard.Member) bool {
+	if s.Action == Remove {
+		return guard.MayRemove(members, s.Member).Safe
+	}
+	safe, _ := guard.MayRestart(members, s.Member)
+	return safe
+}
+
+// isServing accepts a pod that only a user's sidecar keeps unready, which would otherwise hold every scale-in.
+func isServing(pod *corev1.Pod) bool {
+	isAgentReady := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == "guard" && c.Ready })
+	return pod.DeletionTimestamp.IsZero() && (conditions.IsPodReady(pod) || isAgentReady)
+}

@@ -1,0 +1,131 @@
+package etcd
+
+import (
+	"testing"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/reservation"
+	"github.com/quorate/quorate/internal/testing/edits"
+)
+
+func (l *life) record() (reservation.Book, *reservation.Record, reservation.Present) {
+	l.t.Helper()
+	book, present := reservation.Book{Live: l.apiStore, Writer: l.apiStore}, reservation.Present{}
+	record, err := book.Read(l.t.Context(), client.ObjectKeyFromObject(l.etcd()))
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	for _, object := range all[client.Object](l.apiStore) {
+		present[object.GetUID()] = object.GetDeletionTimestamp().IsZero()
+	}
+	return book, record, present
+}
+
+// admitDeletion reserves the deletion of a member's pod or PVC as the webhook does, and deletes nothing.
+func (l *life) admitDeletion(ordinal int, action reservation.Action) {
+	l.t.Helper()
+	wanted := reservation.Entry{Member: l.pod(ordinal).Name, Action: action, UID: l.pod(ordinal).UID}
+	if action == reservation.DeletePVC {
+		wanted.UID = l.claim(ordinal).UID
+	}
+	book, record, present := l.record()
+	if err := book.Reserve(l.t.Context(), l.etcd(), record, wanted, present, l.clock.Now()); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func (l *life) reservations() []cel.Reservation {
+	_, record, present := l.record()
+	return record.Open(present, l.clock.Now())
+}
+
+func withoutPDB(spec *v1alpha1.EtcdSpec) { spec.PodDisruptionBudget = v1alpha1.BudgetDisabled }
+
+func TestScaleInWaitsForAnAdmittedDeletion(t *testing.T) {
+	l := settledLife(t, 3)
+	l.admitDeletion(0, reservation.DeletePod)
+	l.mustChange(newGate(t), edits.Replicas(1))
+	l.passFor(time.Minute)
+	if len(l.members()) != 3 {
+		l.fatal("a member was removed although the quorum of the other two is about to be lost")
+	}
+	l.wantStatus("Waiting to remove member main-", "The deletion of pod main-0 was admitted")
+	l.wantNewVolumes() // The reservation expires.
+}
+
+func TestScaleInReservesItsRemoval(t *testing.T) {
+	l := settledLife(t, 5)
+	l.admitDeletion(0, reservation.DeletePod) // Five members can spare it.
+	l.mustChange(newGate(t), edits.Replicas(3))
+	for i := 0; len(l.members()) == 5; i++ {
+		if l.pass(); i > 4 {
+			l.fatal("no member was removed")
+		}
+	}
+	if open := l.reservations(); len(open) != 2 {
+		t.Errorf("got the reservations %v, want the deletion and the removal", open)
+	}
+}
+
+func TestRollingUpdateWithoutPDBWaitsForAnAdmittedDeletion(t *testing.T) {
+	l := settledLife(t, 3)
+	l.edit(withoutPDB)
+	l.pass()
+	l.admitDeletion(2, reservation.DeletePVC)
+	isUnchanged := l.unchanged(0, 1, 2)
+	l.mustChange(newGate(t), edits.Label("example.com/team"))
+	l.passFor(time.Minute)
+	isUnchanged()
+	l.wantStatus("Waiting to restart pod main-", "The deletion of PVC data-main-2 was admitted")
+	l.wantNewVolumes()
+}
+
+func TestRepairAndHibernationIgnoreReservations(t *testing.T) {
+	l := settledLife(t, 3)
+	l.admitDeletion(0, reservation.DeletePod)
+	lost := l.seat(1).ID
+	l.diskOf(1).stale = true
+	l.passFor(reservation.Lifetime - 15*time.Second)
+	if seat := l.seat(1); seat != nil && seat.ID == lost {
+		l.fatal("the replacement of a lost member has waited for a reservation")
+	}
+	l.wantNewVolumes()
+
+	l.admitDeletion(0, reservation.DeletePod)
+	l.mustChange(newGate(t), edits.Replicas(0))
+	l.passFor(time.Minute)
+	if len(all[*corev1.Pod](l.apiStore)) > 0 {
+		l.fatal("hibernation has waited for a reservation")
+	}
+}
+
+func TestNothingIsReservedWithoutProtection(t *testing.T) {
+	l := settledLife(t, 3)
+	l.r.ReserveDisruptions = false
+	l.mustChange(newGate(t), edits.Replicas(1))
+	l.wantNewVolumes()
+	if leases := all[*coordinationv1.Lease](l.apiStore); len(leases) > 0 {
+		t.Errorf("got the Leases %v, want none", leases)
+	}
+}
+
+func TestPDBPaysForADeletedPVCOnce(t *testing.T) {
+	l := settledLife(t, 5)
+	l.diskOf(4).frozenPod = l.pod(4).UID // The replacement waits for this member.
+	l.admitDeletion(0, reservation.DeletePVC)
+	l.mustDelete(l.claim(0))
+	minAvailable := func() int { return one[*policyv1.PodDisruptionBudget](l.apiStore, "main").Spec.MinAvailable.IntValue() }
+	if l.pass(); minAvailable() != 3 {
+		t.Errorf("the PDB keeps %d pods beside the reservation, want 3", minAvailable())
+	}
+	if l.passFor(75 * time.Second); minAvailable() != 4 {
+		t.Errorf("the PDB keeps %d pods shortly before the reservation expires, want 4", minAvailable())
+	}
+}
