@@ -1,7 +1,7 @@
 # What the checks of this folder share. They source it from the repository's root.
 
 # released is the commit of the latest release. What it exports must stay.
-released=7e6178c2ec08b45fb57de001f8f4845c67088a09
+released=190346d4932676cf424afc11d86c0f495b9ddbb0
 # baseline is the commit of the first release. Lines that it already had are not linted.
 baseline=8b7e0f116b9f2b9198cf233ffedd9dd2722b1705
 

@@ -55,6 +55,7 @@ packages:
       TestManualOfRestore: 4
       TestShortOutages: 13
       TestTwoBackupsShareAPrefix: 9
+      TestUpgradeFromFifthRelease: 12
       TestUpgradeFromFirstRelease: 18
       TestUpgradeFromFourthRelease: 20
       TestUpgradeFromLatestRelease: 12

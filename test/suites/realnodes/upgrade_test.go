@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -44,17 +45,32 @@ func checkout(t *testing.T, released string) string {
 	return dir
 }
 
-const latestRelease, fourthRelease, thirdRelease = "7e6178c2", "d3ab8736", "f10d3147"
+const (
+	firstRelease  = "8b7e0f1"
+	secondRelease = "77a6fe7"
+	thirdRelease  = "f10d3147"
+	fourthRelease = "d3ab8736"
+	fifthRelease  = "7e6178c2"
+	latestRelease = "190346d4"
+)
+
+// isAtLeast reports whether a release is the one that introduced a feature, or a later one.
+func isAtLeast(released, introduced string) bool {
+	order := []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, latestRelease}
+	return slices.Index(order, released) >= slices.Index(order, introduced)
+}
 
 func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, latestRelease) }
+
+func TestUpgradeFromFifthRelease(t *testing.T) { upgradeFrom(t, fifthRelease) }
 
 func TestUpgradeFromFourthRelease(t *testing.T) { upgradeFrom(t, fourthRelease) }
 
 func TestUpgradeFromThirdRelease(t *testing.T) { upgradeFrom(t, thirdRelease) }
 
-func TestUpgradeFromSecondRelease(t *testing.T) { upgradeFrom(t, "77a6fe7") }
+func TestUpgradeFromSecondRelease(t *testing.T) { upgradeFrom(t, secondRelease) }
 
-func TestUpgradeFromFirstRelease(t *testing.T) { upgradeFrom(t, "8b7e0f1") }
+func TestUpgradeFromFirstRelease(t *testing.T) { upgradeFrom(t, firstRelease) }
 
 // upgradeFrom installs a released commit and applies today's manifests over it. The Etcd must
 // keep every member and every key.
@@ -79,15 +95,15 @@ func upgradeFrom(t *testing.T, released string) {
 	w := written(t, e)
 	goesOn(t, w, 100)
 	stillSecured := func() {}
-	if released == latestRelease || released == fourthRelease || released == thirdRelease { // Earlier releases write no Secrets.
+	if isAtLeast(released, thirdRelease) { // Earlier releases write no Secrets.
 		stillSecured = startSecured(t)
 	}
 	awaitRestore, stillRecorded := func() {}, func() {}
-	if released == latestRelease || released == fourthRelease { // Earlier releases have no continuous backup.
+	if isAtLeast(released, fourthRelease) { // Earlier releases have no continuous backup.
 		restored := ordersIn(t, "restored-from-"+released)
 		snapshot := backUpContinuously(t, restored)
-		if released == latestRelease { // Earlier releases have no ExternalEtcdBackup.
-			stillRecorded = recordControlPlane(t)
+		if isAtLeast(released, fifthRelease) { // Earlier releases have no ExternalEtcdBackup.
+			stillRecorded = recordControlPlane(t, released)
 		}
 		awaitRestore = interruptRestore(t, restored, snapshot)
 	}
@@ -116,8 +132,12 @@ func upgradeFrom(t *testing.T, released string) {
 
 // recordControlPlane creates an ExternalEtcdBackup. It returns what checks that the next manager continues
 // the same history, and that a change from before the upgrade can still be read.
-func recordControlPlane(t *testing.T) (check func()) {
-	page := followBackupPage(t, "  compression: zstd\n", "") // The released CRD lacks the field, so kubectl would refuse the manifest.
+func recordControlPlane(t *testing.T, released string) (check func()) {
+	var changes []string
+	if released == fifthRelease { // Its CRD lacks the field, so kubectl would refuse the manifest.
+		changes = []string{"  compression: zstd\n", ""}
+	}
+	page := followBackupPage(t, changes...)
 	kubectl(t, "create", "configmap", "before-upgrade")
 	before := page.recordedTime()
 	kubectl(t, "delete", "configmap", "before-upgrade")
