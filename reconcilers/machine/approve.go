@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -150,7 +151,12 @@ func useLiveMembers(request *cel.Request, s *observed) {
 		setStatusField(cluster, "members", unstructuredMembers(s.view.Members))
 	}
 	if target, _, listed := s.target(); listed {
-		setStatusField(request.OldObject, "etcdMember", map[string]any{"id": string(etcd.FormatID(target.ID))})
+		// The recorded peer URLs stay, because machine-delete-is-endpoint compares them with the cluster endpoint.
+		member := map[string]any{"id": string(etcd.FormatID(target.ID))}
+		if peerURLs, found, _ := unstructured.NestedSlice(request.OldObject, "status", "etcdMember", "peerURLs"); found {
+			member["peerURLs"] = peerURLs
+		}
+		setStatusField(request.OldObject, "etcdMember", member)
 	}
 }
 

@@ -34,7 +34,7 @@ func TestAdmissionAndReconcilerAgree(t *testing.T) {
 	verdicts := map[string]int{}
 	for i := range worlds {
 		w := newRandomWorld(random)
-		admitted := refusalOf(admission(t, engine, w))
+		admitted := refusalOf(admission(t, engine, w, &w.machines[0]))
 		reconciled, err := w.approver(engine).refusal(t.Context())
 		if err != nil {
 			t.Fatalf("world %d: %v\n%s", i, err, w)
@@ -84,18 +84,18 @@ func newEngine(t *testing.T) *cel.Engine {
 }
 
 // admission is what the webhook says of the DELETE.
-func admission(t *testing.T, engine *cel.Engine, w *randomWorld) cel.Verdict {
+func admission(t *testing.T, engine *cel.Engine, live kube.Reader, m *v1alpha1.TalosMachine) cel.Verdict {
 	t.Helper()
 	request := &cel.Request{
-		Operation: cel.Delete, Resource: "talosmachines", Namespace: "default", Name: w.machines[0].Name,
-		OldObject: object(t, &w.machines[0], "TalosMachine"), Live: map[string]any{},
+		Operation: cel.Delete, Resource: "talosmachines", Namespace: "default", Name: m.Name,
+		OldObject: object(t, m, "TalosMachine"), Live: map[string]any{},
 	}
 	targets, err := engine.LiveReads(request)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, target := range targets {
-		if request.Live[name], err = kube.Read(t.Context(), w, target); err != nil {
+		if request.Live[name], err = kube.Read(t.Context(), live, target); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -45,6 +45,8 @@ type played struct {
 	leaveFails bool
 	// hangs lets no leave end by itself.
 	hangs bool
+	// beforeLeave is called before a leave takes effect, and may delay it.
+	beforeLeave func()
 	// foreign machines answer with an error when they are asked for their cluster.
 	foreign map[string]error
 	// reports are what machines call their Nodes, where that is not their own name.

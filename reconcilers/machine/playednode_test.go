@@ -110,6 +110,9 @@ func (n *playedNode) Leave(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+	if n.p.beforeLeave != nil {
+		n.p.beforeLeave()
+	}
 	return n.ask("leave of", func() error {
 		m, ok := n.own()
 		if !ok {
