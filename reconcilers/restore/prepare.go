@@ -43,7 +43,22 @@ func (c *restoreCycle) prepare(ctx context.Context) error {
 		return err
 	}
 	defer c.out.Unlock(ctx, hold) // From then on the marker keeps everybody else out.
+	if err := c.recheckOthers(ctx); err != nil {
+		return err
+	}
 	return c.prepareUnder(ctx, hold)
+}
+
+// recheckOthers ends the reconcile if another restore may have begun between find and the lock. The preflight
+// reads only this backup's store, and does not object to a younger operation.
+func (c *restoreCycle) recheckOthers(ctx context.Context) error {
+	if c.markerState() != markerNone { // The preflight refuses a marker that find has read.
+		return nil
+	}
+	if err := c.findOthers(ctx); err != nil || c.markerState() == markerNone {
+		return err
+	}
+	return c.out.endCycle(ctx, soonest)
 }
 
 // missing says what the restore cannot do without.
