@@ -34,6 +34,7 @@ func groups() []group {
 		{"patch", patchRows},
 		{"own-rules", ownRuleRows},
 		{"foreign", foreignRows},
+		programGroup("deletion", "deletion"),
 		{"rejoin", rejoinRows},
 		{"idle", idleRows},
 		{"shrink", shrinkRows},
