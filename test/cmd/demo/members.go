@@ -16,7 +16,7 @@ import (
 )
 
 // members is the second act: real etcd members in pods, and the controllers at work.
-// An operator edits spec.replicas, and nothing else.
+// An operator deletes pods and edits spec.replicas, and nothing else.
 type members struct {
 	world   *world.World
 	client  kubernetes.Interface
@@ -67,6 +67,8 @@ func (m *members) prepare(ctx context.Context) error {
 	for _, args := range [][]string{
 		{"delete", "etcds", "--all", "--all-namespaces"},
 		{"create", "namespace", plantNamespace},
+		{"-n", plantNamespace, "create", "role", "delete-pods", "--verb=delete", "--resource=pods"},
+		{"-n", plantNamespace, "create", "rolebinding", "delete-pods", "--role=delete-pods", "--user=" + world.AliceUser},
 	} {
 		result, err := m.world.Kubectl(ctx, world.Admin, "", args...)
 		if err != nil {

@@ -22,14 +22,19 @@ spec:
   etcd: {version: 3.7.3}
 `
 
-// scenes are the act: from nothing to three, to five, back to three, and to one by way
-// of a removal that would have cost the quorum.
+// scenes are the act: from nothing to three, whose pods are deleted at once, to five, back to three, and to
+// one by way of a removal that would have cost the quorum.
 func (m *members) scenes() []scene {
 	return []scene{
 		{"Create a cluster with three members.", "kubectl apply -f etcd.yaml", "three healthy voters", func(ctx context.Context) error {
 			return errors.Join(m.kubectl(ctx, manifest, "apply", "-f", "-"), m.settled(ctx, 3))
 		}},
 		{"A client writes to the cluster.", "", "1,000 keys are acknowledged", func(ctx context.Context) error { return m.keys.write(ctx, 1000) }},
+		{
+			"Delete all three pods at the same moment, as a dashboard or Argo CD does. The quorum can spare only one.",
+			"printf 'main-%s\\n' 0 1 2 | xargs -P3 -n1 kubectl delete pod --wait=false",
+			"one deletion is admitted, two are refused by member-needed, and the deleted pod comes back", m.deleteTogether,
+		},
 		{"Scale out to five members.", "kubectl scale etcd main --replicas=5", "five healthy voters", func(ctx context.Context) error {
 			return errors.Join(m.scale(ctx, 5), m.settled(ctx, 5))
 		}},
