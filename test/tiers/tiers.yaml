@@ -22,6 +22,7 @@ packages:
       - TestInstall
       - TestFirstEtcd
       - TestScaleUnderWrites
+      - TestSimultaneousDisruptions
       - TestTLS
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
@@ -29,6 +30,8 @@ packages:
     minutes: 36
     alone:
       TestBackUpAControlPlane: 12
+      TestDeadPodsCanBeDeletedBesideANewPod: 5
+      TestDeadPodsThatSayReadyCanBeDeleted: 5
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestDrainsWaitDuringADispute: 9
       TestHighUserIDs: 4
@@ -43,9 +46,11 @@ packages:
       TestRestoreFromAnUnreachableStoreStopsNothing: 7
       TestRestoreAfterAllVolumesAreDestroyed: 6
       TestPasswordAndCAAreRotated: 12
+      TestPodsStayProtectedWhileTheManagerIsCutOff: 5
       TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
       TestRandomCommands: 12
       TestRandomCommandsWithoutProtection: 5
+      TestRandomSimultaneousDisruptions: 15
       TestHelmInstallsTheSame: 5
       TestManualOfControlPlanes: 9
       TestManualOfMovingASingleMember: 5
