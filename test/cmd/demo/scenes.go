@@ -31,9 +31,8 @@ func (m *members) scenes() []scene {
 		}},
 		{"A client writes to the cluster.", "", "1,000 keys are acknowledged", func(ctx context.Context) error { return m.keys.write(ctx, 1000) }},
 		{
-			"Delete all three pods at the same moment, as a dashboard or Argo CD does. The quorum can spare only one.",
-			"printf 'main-%s\\n' 0 1 2 | xargs -P3 -n1 kubectl delete pod --wait=false",
-			"one deletion is admitted, two are refused by member-needed, and the deleted pod comes back", m.deleteTogether,
+			"A client deletes all three pods at the same moment, as a dashboard or Argo CD does. The quorum can spare only one.",
+			"", "one deletion is admitted, two are refused by member-needed, and the deleted pod comes back", m.deleteTogether,
 		},
 		{"Scale out to five members.", "kubectl scale etcd main --replicas=5", "five healthy voters", func(ctx context.Context) error {
 			return errors.Join(m.scale(ctx, 5), m.settled(ctx, 5))

@@ -4,46 +4,50 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/disrupt"
 	"github.com/quorate/quorate/test/harness/world"
-	"github.com/quorate/quorate/test/harness/world/script"
 )
 
-// deleteTogether runs one kubectl for each of the three pods, all at once.
+// deleteTogether sends the three deletions from one client. Three kubectl processes can start too far apart to race.
 func (m *members) deleteTogether(ctx context.Context) error {
+	alice, err := m.world.Access(world.Alice)
+	if err != nil {
+		return err
+	}
+	client, err := kubernetes.NewForConfig(alice.Config)
+	if err != nil {
+		return err
+	}
 	if err := m.awaitReadyPods(ctx, 3); err != nil {
 		return err
 	}
-	var results [3]cluster.Result
-	var errs [3]error
-	var commands sync.WaitGroup
-	for i := range results {
-		commands.Go(func() {
-			results[i], errs[i] = m.world.Kubectl(ctx, world.Alice, "", "-n", plantNamespace, "delete", "pod", "--wait=false", podName(i))
-		})
+	var requests []disrupt.Request
+	for i := range 3 {
+		requests = append(requests, disrupt.Request{Action: disrupt.DeletePod, Namespace: plantNamespace, Member: podName(i)})
 	}
-	commands.Wait()
 	admitted, refused := 0, 0
-	for _, result := range results {
-		m.say(strings.TrimSpace(result.Stdout + result.Stderr))
-		if result.Code == 0 {
+	for _, answer := range disrupt.SendTogether(ctx, client, requests) {
+		if answer.Err == nil {
 			admitted++
-		} else if slices.Equal(script.RulesIn(result.Stderr), []string{"member-needed"}) {
+			m.say(answer.String())
+			continue
+		}
+		if answer.IsRefused() {
 			refused++
 		}
+		m.say(fmt.Sprintf("%s: %v", answer.Request, answer.Err))
 	}
 	var wrong error
 	if admitted != 1 || refused != 2 {
 		wrong = fmt.Errorf("%d were admitted, and %d refused by that rule", admitted, refused)
 	}
-	return errors.Join(wrong, errors.Join(errs[:]...), m.awaitReadyPods(ctx, 3), m.settled(ctx, 3))
+	return errors.Join(wrong, m.awaitReadyPods(ctx, 3), m.settled(ctx, 3))
 }
 
 func podName(ordinal int) string { return fmt.Sprint(plantName, "-", ordinal) }
