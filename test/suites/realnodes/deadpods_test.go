@@ -34,26 +34,6 @@ func TestDeadPodsThatSayReadyCanBeDeleted(t *testing.T) {
 	must(t, w.Check(within(t, time.Minute)))
 }
 
-// The first new pod cannot become ready while the other two are dead.
-func TestDeadPodsCanBeDeletedBesideANewPod(t *testing.T) {
-	e := ownEtcd(t, "three-dead")
-	w := writeSome(t, e)
-	old := member(t, e, 0).UID
-	powerOffUnnoticed(t, e, 0, 1, 2)
-	awaitNoQuorum(t, e)
-	deleteOnceAdmitted(t, e, "main-0 --force")
-	must(t, cluster.UntilStable(within(t, limit), "a new running pod main-0", func(context.Context) error {
-		for _, pod := range members(t, e) {
-			if pod.Name == "main-0" && pod.UID != old && pod.Status.Phase == corev1.PodRunning {
-				return nil
-			}
-		}
-		return errNotYet
-	}))
-	deleteDeadPods(t, e)
-	must(t, w.Check(within(t, time.Minute)))
-}
-
 // A manager that reaches no member also reports no quorum, but these pods are ready, and the last two are needed.
 func TestPodsStayProtectedWhileTheManagerIsCutOff(t *testing.T) {
 	e := ownEtcd(t, "cut-off")
@@ -73,6 +53,26 @@ func TestPodsStayProtectedWhileTheManagerIsCutOff(t *testing.T) {
 		goesOn(t, w, step)
 	}
 	t.Log(describeWithDisks(t, e))
+}
+
+// The first new pod cannot become ready while the other two are dead.
+func TestDeadPodsCanBeDeletedBesideANewPod(t *testing.T) {
+	e := ownEtcd(t, "three-dead")
+	w := writeSome(t, e)
+	old := member(t, e, 0).UID
+	powerOffUnnoticed(t, e, 0, 1, 2)
+	awaitNoQuorum(t, e)
+	deleteOnceAdmitted(t, e, "main-0 --force")
+	must(t, cluster.UntilStable(within(t, limit), "a new running pod main-0", func(context.Context) error {
+		for _, pod := range members(t, e) {
+			if pod.Name == "main-0" && pod.UID != old && pod.Status.Phase == corev1.PodRunning {
+				return nil
+			}
+		}
+		return errNotYet
+	}))
+	deleteDeadPods(t, e)
+	must(t, w.Check(within(t, time.Minute)))
 }
 
 // freeNodesOf moves Quorate and DNS away from some members' nodes, and returns those nodes.
