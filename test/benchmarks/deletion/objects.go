@@ -193,7 +193,8 @@ func (b *bench) awaitBudget(ctx context.Context, e etcd, healthy int) error {
 			return err
 		}
 		if s := pdb.Status; int(s.CurrentHealthy) != healthy || int(s.DisruptionsAllowed) != healthy-e.quorum() || len(s.DisruptedPods) > 0 {
-			return fmt.Errorf("%d are healthy, %d disruptions are allowed, and %v are disrupted", s.CurrentHealthy, s.DisruptionsAllowed, s.DisruptedPods)
+			return fmt.Errorf("%d are healthy, %d disruptions are allowed, and %v are disrupted",
+				s.CurrentHealthy, s.DisruptionsAllowed, s.DisruptedPods)
 		}
 		return nil
 	})

@@ -167,7 +167,8 @@ func cutOffManagers(t *testing.T, e realnode.Etcd) {
 			change := func(verb string) {
 				ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 				defer cancel()
-				_, err := shared.Exec(ctx, pod.Spec.NodeName, "iptables", verb, "FORWARD", "-s", manager.Status.PodIP, "-d", pod.Status.PodIP, "-j", "DROP")
+				_, err := shared.Exec(ctx, pod.Spec.NodeName,
+					"iptables", verb, "FORWARD", "-s", manager.Status.PodIP, "-d", pod.Status.PodIP, "-j", "DROP")
 				must(t, err)
 			}
 			change("-I")
