@@ -136,14 +136,14 @@ func compileGateRule(r *Rule) (*gateRule, error) {
 
 // compile compiles one of the rule's expressions, which may read the defined variables. Without a wanted type, any type will do.
 func (r *Rule) compile(env *celgo.Env, expression string, defined []Variable, want ...*celgo.Type) (celgo.Program, *celgo.Ast, error) {
-	program, checked, err := compileExpression(env, expression, want...)
-	if err == nil {
-		return program, checked, r.undeclared(checked)
-	}
 	if problem, ok := undefinedVariable(expression, defined); ok {
-		err = errors.New(problem.Detail())
+		return nil, nil, errors.New(problem.Detail())
 	}
-	return nil, nil, err
+	program, checked, err := compileExpression(env, expression, want...)
+	if err != nil {
+		return nil, nil, err
+	}
+	return program, checked, r.undeclared(checked)
 }
 
 // compileReads: a name may be of any type until it is evaluated, since a gate

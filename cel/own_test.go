@@ -33,6 +33,10 @@ func TestRuleChecker(t *testing.T) {
 		t.Fatal(err)
 	}
 	checker := cel.RuleChecker{BuiltIn: &cel.Catalogue{Rules: []*cel.Rule{{ID: "no-tls"}}}, CRDs: crds}
+	doubling := "{name: v0, expression: '[1, 1]'}"
+	for i := range 23 {
+		doubling += fmt.Sprintf(", {name: v%d, expression: variables.v%d + variables.v%[2]d}", i+1, i)
+	}
 	const lists = "live: {a: {resource: etcds}, one: {resource: etcdbackups, name: self.metadata.name}}\n"
 	for _, tt := range []struct{ name, spec, want string }{
 		{"labels", "expression: self.metadata.?labels[?'team'].hasValue() && self.metadata.namespace != 'x'", ""},
@@ -63,6 +67,7 @@ func TestRuleChecker(t *testing.T) {
 			"expression: variables.m.all(x, variables.m.all(y, variables.m.all(z, x.healthy && y.healthy && z.healthy)))", ""},
 		{"long-variable", lists + "variables: [{name: a, expression: 'live.a.filter(e, true)'}]\n" +
 			"expression: variables.a.all(x, variables.a.all(y, x.spec.replicas + 1 > y.spec.replicas - 1))", "spec.expression: line 1, column 16: the estimated cost"},
+		{"doubling", "variables: [" + doubling + "]\nexpression: '0 in variables.v23'", "spec.expression: line 1, column 1: the estimated cost is"},
 		{"costly-together", lists + "variables: [{name: a, expression: &pairs 'live.a.all(x, live.a.all(y, x.spec.paused))'}, {name: b, expression: *pairs}]",
 			"spec.variables[1].expression: line 1, column 11: the estimated cost is"},
 		{"deletion", "{operations: [DELETE], expression: self.spec.replicas > 1}", "spec.expression: a DELETE request has no self"},

@@ -1,6 +1,7 @@
 package cel
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -11,6 +12,7 @@ import (
 	"github.com/google/cel-go/checker"
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
+	"github.com/google/cel-go/common/types"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel/model"
@@ -218,7 +220,11 @@ func (x *typeChecker) declare(field string, v Variable) []RuleProblem {
 		return []RuleProblem{{Field: field, Message: err.Error()}}
 	}
 	x.env, x.variables, x.variablesCost = env, append(x.variables, v), cost
-	x.roots[v.Reference()] = x.boundOf(checked.NativeRep().Expr())
+	bound := x.boundOf(checked.NativeRep().Expr())
+	if bound != nil && checked.OutputType().Kind() == types.ListKind && !checked.OutputType().IsExactType(bound.CelType()) {
+		bound = &apiservercel.DeclType{MaxElements: bound.MaxElements} // map has replaced the items.
+	}
+	x.roots[v.Reference()] = bound
 	return nil
 }
 
@@ -241,6 +247,13 @@ func (x *typeChecker) boundOf(e ast.Expr) *apiservercel.DeclType {
 		return fieldOf(call.Args()[0], fmt.Sprint(call.Args()[1].AsLiteral()))
 	case call.FunctionName() == "orValue":
 		return x.boundOf(call.Target())
+	case call.FunctionName() == operators.Add: // Each variable could otherwise double the one before it for free.
+		sum := apiservercel.NewListType(apiservercel.DynType, 0)
+		for _, operand := range call.Args() {
+			sum.MaxElements += cmp.Or(x.boundOf(operand), &apiservercel.DeclType{MaxElements: assumedSize}).MaxElements
+		}
+		sum.ElemType, sum.MaxElements = nil, min(sum.MaxElements, math.MaxInt32)
+		return sum
 	}
 	return nil
 }

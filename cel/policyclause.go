@@ -91,7 +91,7 @@ func (r *Rule) policyProblem() error {
 			return fmt.Errorf("variable live: %w", ErrNotForPolicy)
 		}
 	}
-	return nil
+	return r.variablesProblem()
 }
 
 func isScale(subresource string) bool { return subresource == Scale }

@@ -12,11 +12,12 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
+	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
 )
 
 // Variable is a named expression of a rule. The rule's expression, its message expression and
 // its later variables read the value as variables.NAME. A variable is evaluated when it is first
-// read, and at most once for a request.
+// read, and the webhook keeps its value for the rest of the request.
 type Variable struct {
 	// Name is a CEL identifier.
 	Name string `json:"name"`
@@ -31,23 +32,31 @@ func (v Variable) Reference() string { return variablesVar + "." + v.Name }
 
 // reference is one occurrence of variables.NAME in an expression. Its offsets count code points.
 type reference struct {
-	// name is empty if no name follows the word variables.
+	// name is empty if the word variables is used in another way.
 	name              string
 	start, nameOffset int
 }
 
-var selectedName = regexp.MustCompile(`^(\s*\.\s*)(\w+)`)
+var (
+	selectedName = regexp.MustCompile(`^(\s*\.\s*)(\w+)(\s*\))?`)
+	presenceTest = regexp.MustCompile(`\bhas\s*\(\s*$`)
+)
 
 // references lists the variables that an expression reads, in reading order.
 func references(expression string) (all []reference) {
+	if !strings.Contains(expression, variablesVar) {
+		return nil
+	}
 	idents, _ := uses(expression) // Compiling the expression reports a syntax error.
 	source := []rune(expression)
 	for _, u := range idents {
-		if u.name != variablesVar || !u.free() {
+		if strings.TrimPrefix(u.name, ".") != variablesVar || !u.free() {
 			continue
 		}
 		found, end := reference{start: u.offset}, u.offset+len(variablesVar)
-		if match := selectedName.FindStringSubmatch(string(source[end:])); match != nil {
+		match := selectedName.FindStringSubmatch(string(source[end:]))
+		isPresenceTest := match != nil && match[3] != "" && presenceTest.MatchString(string(source[:u.offset]))
+		if match != nil && u.name == variablesVar && !isPresenceTest {
 			found.name, found.nameOffset = match[2], end+len(match[1])
 		}
 		all = append(all, found)
@@ -137,7 +146,7 @@ func undefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok
 		problem := RuleProblem{Line: len(lines), Column: len([]rune(lines[len(lines)-1])) + 1}
 		problem.Message = fmt.Sprintf("variables.%s is not defined; a variable must be listed before those that read it", found.name)
 		if found.name == "" {
-			problem.Message = "a variable must be read as variables.NAME"
+			problem.Message = "a variable must be read as variables.NAME, without a leading dot; it always has a value, so has() cannot test it"
 		}
 		return problem, true
 	}
@@ -146,8 +155,9 @@ func undefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok
 
 // gateVariable is a compiled variable.
 type gateVariable struct {
-	reference string
-	program   celgo.Program
+	reference  string
+	program    celgo.Program
+	isOptional bool
 }
 
 // compileVariables compiles each variable with the earlier ones, and extends the rule's two
@@ -167,10 +177,29 @@ func (g *gateRule) compileVariables(env, messageEnv *celgo.Env) (_, _ *celgo.Env
 		if err != nil {
 			return nil, nil, fmt.Errorf("variables[%d] (%s): %w", i, v.Name, err)
 		}
-		g.variables = append(g.variables, gateVariable{v.Reference(), program})
+		g.variables = append(g.variables, gateVariable{v.Reference(), program, checked.OutputType().TypeName() == types.OptionalType.TypeName()})
 	}
 	messageEnv, err = messageEnv.Extend(declarations...)
 	return env, messageEnv, err
+}
+
+// variablesProblem says why a policy would give the rule's variables another meaning than the webhook does.
+func (r *Rule) variablesProblem() error {
+	if len(r.Variables) == 0 {
+		return nil
+	}
+	if mentionsFree(r.usesOf(r.MessageExpression), admissioncel.AuthorizerVarName) {
+		return fmt.Errorf("a message that reads the authorizer, also through a variable: %w", ErrNotForPolicy)
+	}
+	g, err := compileGateRule(r)
+	if err != nil {
+		return err
+	}
+	// A policy's variable has no optional type, so has() would find no field in it.
+	if i := slices.IndexFunc(g.variables, func(v gateVariable) bool { return v.isOptional }); i >= 0 {
+		return fmt.Errorf("variables[%d] (%s): an optional value is %w; end the expression with orValue()", i, r.Variables[i].Name, ErrNotForPolicy)
+	}
+	return nil
 }
 
 // variableActivation adds a rule's variables, and charges their cost to the request's budget.

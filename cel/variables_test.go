@@ -22,6 +22,8 @@ func TestVariablesMeanTheSameInTheWebhookAndInAPolicy(t *testing.T) {
 		"spec: self", "growth: variables . spec.size - oldSelf.size", "fails: self.name == 'forced'")
 	grows.MessageExpression = "'Shrunk by %d. (grows)'.format([-variables.growth])"
 	slowly := withVariables("slowly", "[1].all(variables, variables == 1) && variables.growth", "growth: self.size <= 2 * oldSelf.size")
+	slowly.Variables = append(slowly.Variables, Variable{Name: "spec", Expression: "self"})
+	slowly.Expression += " && has(variables.spec.size)"
 	engine := widgetEngine(t, grows, slowly)
 	_, policy := widgetLayers(t, widgetRules(grows, slowly))
 	for spec, want := range map[string][]Finding{
@@ -59,6 +61,8 @@ func TestVariablesCountOnceInTheCost(t *testing.T) {
 func TestInvalidVariables(t *testing.T) {
 	inCRD := withVariables("r", "variables.a", "a: true")
 	inCRD.Layers = []Layer{LayerCRD}
+	asks := withVariables("r", "true", "may: authorizer.path('/').check('get').allowed()")
+	asks.MessageExpression = "string(variables.may) + ' (r)'"
 	for want, rule := range map[string]*Rule{
 		"variables: a CRD's validation rules cannot have variables; remove the layer crd": inCRD,
 
@@ -70,6 +74,10 @@ func TestInvalidVariables(t *testing.T) {
 		"variables[0] (a): line 1, column 1: variables.a is not define": withVariables("r", "true", "a: variables.a"),
 		"rule r: line 2, column 4: variables.c is not defined":          withVariables("r", "true\n&& variables.c", "a: 1"),
 		"a variable must be read as variables.NAME":                     withVariables("r", "variables['a']", "a: true"),
+		"without a leading dot":                                         withVariables("r", ".variables.a", "a: true"),
+		"so has() cannot test it":                                       withVariables("r", "has(variables.a)", "a: true"),
+		"variables[0] (a): an optional value is not supported":          withVariables("r", "!has(variables.a.value)", "a: self.?inner"),
+		"a message that reads the authorizer":                           asks,
 		"found no matching overload for '_==_' applied to '(int, str":   withVariables("r", "variables.a == 'x'", "a: 1"),
 		"expression has the wrong type: want bool, got int":             withVariables("r", "variables.a", "a: 1"),
 	} {
@@ -77,6 +85,9 @@ func TestInvalidVariables(t *testing.T) {
 		err := catalogue.Validate()
 		if err == nil {
 			_, err = New(catalogue, crds(newWidgetCRD(t)))
+		}
+		if err == nil {
+			_, _, err = Policies(catalogue, widgetController)
 		}
 		if !strings.Contains(errorText(err), want) {
 			t.Errorf("got the error %q, want one with %q", errorText(err), want)

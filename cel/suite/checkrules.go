@@ -46,7 +46,7 @@ func compileRules(f *Folder) (compiledRules, error) {
 	}
 	compiled := compiledRules{catalogue: f.Catalogue, engine: engine, reads: map[*cel.Rule]reads{}}
 	for _, rule := range f.Catalogue.Rules {
-		compiled.reads[rule] = readsOf(rule.DecidingExpressions()...)
+		compiled.reads[rule] = readsOfRule(rule)
 	}
 	return compiled, nil
 }
@@ -162,7 +162,7 @@ func (o *offline) Read(cel.LiveTarget) (any, error) {
 func (*offline) NamespaceLabels(string) (map[string]string, error) { return nil, cel.ErrNoCluster }
 
 func (c *checker) ownJudge(own *cel.CompiledRule) manifestJudge {
-	rule, reads := own.Rule, readsOf(own.Rule.DecidingExpressions()...)
+	rule, reads := own.Rule, readsOfRule(own.Rule)
 	selector := rule.Own.NamespaceSelector.LabelSelector()
 	byName, readsLabels := onlyByName(selector)
 	return func(ctx context.Context, s *subject) cel.Verdict {

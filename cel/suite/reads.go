@@ -5,6 +5,8 @@ import (
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
+
+	"github.com/quorate/quorate/cel"
 )
 
 // reads is what expressions read from their variables. Strings and comments are no part of it.
@@ -23,6 +25,21 @@ func readsOf(expressions ...string) reads {
 			continue // Compiling it reports the error.
 		}
 		ast.PostOrderVisit(parsed.NativeRep().Expr(), ast.NewExprVisitor(r.visit))
+	}
+	return r
+}
+
+// readsOfRule takes a status that a variable passes on whole for one whose unknown fields are read.
+func readsOfRule(rule *cel.Rule) reads {
+	r := readsOf(rule.DecidingExpressions()...)
+	for _, v := range rule.DecidingVariables() {
+		fields, statuses := readsOf(v.Expression).fields, 0
+		for _, names := range fields {
+			statuses += len(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name != "status" }))
+		}
+		if statuses > len(fields["status"]) {
+			r.fields["status"] = append(r.fields["status"], "")
+		}
 	}
 	return r
 }

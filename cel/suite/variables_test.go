@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/quorate/quorate/cel"
 )
 
 const ruleWithVariables = `apiVersion: quorate.dev/v1alpha1
@@ -67,5 +69,17 @@ func TestErrorsInVariablesHaveTheirPosition(t *testing.T) {
 	problems := runSample(t, map[string]string{"paint-approved.yaml": rule}, Options{}).Problems
 	if len(problems) != 1 || problems[0].At.Line != line || !strings.Contains(problems[0].Message, "variables.b is not defined") {
 		t.Errorf("got the problems %+v, want one about variables.b in line %d", problems, line)
+	}
+}
+
+// policy check must not judge a rule by a status that the manifest lacks.
+func TestStatusIsSeenThroughVariables(t *testing.T) {
+	for variable, want := range map[string]bool{
+		"oldSelf.status": true, "oldSelf.?status.orValue({})": true, "oldSelf.status.phase": true, "oldSelf.status.known": false, "oldSelf.spec": false,
+	} {
+		rule := &cel.Rule{Expression: "variables.v.phase != ''", Variables: []cel.Variable{{Name: "v", Expression: variable}}}
+		if got := readsOfRule(rule).statusBeyond([]string{"known"}); got != want {
+			t.Errorf("with the variable %s, the rule reads an unknown status: %t, want %t", variable, got, want)
+		}
 	}
 }
