@@ -151,11 +151,13 @@ func useLiveMembers(request *cel.Request, s *observed) {
 		setStatusField(cluster, "members", unstructuredMembers(s.view.Members))
 	}
 	if target, _, listed := s.target(); listed {
-		// The recorded peer URLs stay, because machine-delete-is-endpoint compares them with the cluster endpoint.
+		// machine-delete-is-endpoint compares the peer URLs with the cluster endpoint. The recorded ones may be missing or outdated.
 		member := map[string]any{"id": string(etcd.FormatID(target.ID))}
-		if peerURLs, found, _ := unstructured.NestedSlice(request.OldObject, "status", "etcdMember", "peerURLs"); found {
-			member["peerURLs"] = peerURLs
+		peerURLs, _, _ := unstructured.NestedSlice(request.OldObject, "status", "etcdMember", "peerURLs")
+		for _, url := range target.PeerURLs {
+			peerURLs = append(peerURLs, url)
 		}
+		member["peerURLs"] = peerURLs
 		setStatusField(request.OldObject, "etcdMember", member)
 	}
 }
