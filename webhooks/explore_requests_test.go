@@ -189,7 +189,11 @@ func (x *explorer) planOf(d disruption, k knowledge) *plan {
 	switch d.kind {
 	case deletePod, deletePVC:
 		object := map[requestKind]client.Object{deletePod: readyPod(d.member), deletePVC: memberPVC(d.member, false)}[d.kind]
-		r.plan.isAdmitted = askToDelete(x.t.Context(), x.t, x.newGate(r), Path, object, false).Allowed
+		g := x.newGate(r)
+		if x.hasLeaseFailed && d.member == 0 {
+			g.reservations.LeaseFailedAt.Store(&noon)
+		}
+		r.plan.isAdmitted = askToDelete(x.t.Context(), x.t, g, Path, object, false).Allowed
 	case evictPod:
 		r.evict(d.member)
 	default:
@@ -227,7 +231,7 @@ func (r *replay) stop(d disruption) {
 	// An unhealthy member needs no reservation.
 	r.plan.isAdmitted = isSafe && slices.ContainsFunc(stop.Members, func(m guard.Member) bool { return m.ID == stop.Member })
 	if r.plan.isAdmitted && r.list.healthy.has(d.member) {
-		obstacle, err := reservation.Book{Live: r, Writer: r}.ReserveStop(r.t.Context(), stop, noon)
+		obstacle, err := (&reservation.Book{Live: r, Writer: r}).ReserveStop(r.t.Context(), stop, noon)
 		r.plan.isAdmitted = obstacle == "" && err == nil
 	}
 }

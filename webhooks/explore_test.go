@@ -22,7 +22,7 @@ func TestExplorationOfDisruptions(t *testing.T) {
 	for _, c := range scenarios(testing.Short()) {
 		x := newExplorer(t, c)
 		// Running the gate takes most of the time, and its answers depend only on the Etcd.
-		etcd := fmt.Sprint(c.pods, c.replicas, c.hasPDB)
+		etcd := fmt.Sprint(c.pods, c.replicas, c.hasPDB, c.hasLeaseFailed)
 		if other := earlier[etcd]; other != nil {
 			x.leases, x.plans = other.leases, other.plans
 		}
@@ -53,14 +53,16 @@ func TestExplorationFindsLostQuorumsWithoutReservations(t *testing.T) {
 }
 
 type scenario struct {
-	// All pods start as ready voters. The status lists only the first of them during a scale-out.
+	// All pods start as ready voters. The status lists only the first of them if one has just joined.
 	pods, listed, replicas int
 	hasPDB                 bool
 	// podsReturn lets a deleted pod disappear, and its successor become ready.
 	podsReturn bool
 	// timePasses lets the reservations expire, and starts without a Lease.
 	timePasses bool
-	requests   []disruption
+	// hasLeaseFailed makes the replica that gets the requests for the first member write the Lease first.
+	hasLeaseFailed bool
+	requests       []disruption
 }
 
 func (c scenario) String() string {
@@ -98,6 +100,8 @@ func scenarios(isShort bool) (all []scenario) {
 			}
 			for b := deletePod; b <= evictPod && a <= evictPod; b++ {
 				add(scenario{pods: 4, listed: 3, replicas: 5, hasPDB: hasPDB}, disruption{a, 0}, disruption{b, 3})
+				add(scenario{pods: 4, listed: 3, replicas: 4, hasPDB: hasPDB}, disruption{a, 0}, disruption{b, 3})
+				add(scenario{pods: 3, listed: 3, replicas: 3, hasPDB: hasPDB, hasLeaseFailed: true}, disruption{a, 0}, disruption{b, 1})
 			}
 		}
 		add(three, disruption{deletePod, 0}, disruption{deletePod, 0}, disruption{deletePod, 1})
@@ -200,7 +204,8 @@ func (x *explorer) brokenPromise(s exploredState) string {
 	case (s.running()&^s.deletedPVCs).count() < quorum && !(x.podsReturn && x.hasPDB) && !slices.ContainsFunc(x.requests, isOfController):
 		return "the running voters that keep their data are no quorum"
 	// The intent to remove a member holds others even if the removal has to wait.
-	case areAllOver && !s.hasExpired && s.status.intended == 0 && admitted.count() < min(targets.count(), (x.pods-1)/2):
+	case areAllOver && !s.hasExpired && s.status.intended == 0 && !x.hasLeaseFailed &&
+		admitted.count() < min(targets.count(), (x.pods-1)/2):
 		return "fewer disruptions were admitted than the Etcd can spare"
 	}
 	return ""
@@ -313,6 +318,7 @@ func (x *explorer) decided(d disruption, isAdmitted bool) knowledge {
 }
 
 // apply changes only the pod that the request has named. The API server would ask for a new verdict on its successor.
+// An eviction is taken to have a precondition, or to be faster than a pod's restart.
 func (d disruption) apply(s stored) stored {
 	switch {
 	case d.kind == deletePVC:

@@ -95,7 +95,8 @@ func (c scenario) syncPDB(s stored, cached podPhases) (pdb pdbState) {
 		if s.pdb.disrupted[i] == recentEntry && pod.isReady() {
 			pdb.disrupted[i] = recentEntry
 		}
-		// Quorate's controller raises minAvailable for a deleted PVC and a removed member, long before an entry expires.
+		// Quorate's controller raises minAvailable for a deleted PVC and a removed member before an entry expires. Without
+		// a manager, an eviction could then count on the member with the deleted PVC, which does still vote.
 		isUnreliable := (s.deletedPVCs.has(i) || !s.voters.has(i)) && s.pdb.disrupted[i] == expiredEntry
 		if isUnreliable && pod.isReady() {
 			pdb.disrupted[i] = expiredEntry
@@ -173,9 +174,6 @@ func (c scenario) etcd(status statusState) *v1alpha1.Etcd {
 		if status.intended.has(i) {
 			etcd.Status.RemovedMembers = append(etcd.Status.RemovedMembers, v1alpha1.RemovedMember{ID: m.ID})
 		}
-	}
-	if c.replicas > c.pods {
-		etcd.Status.ScaleOperation = &v1alpha1.ScaleOperation{Type: v1alpha1.ScaleOut}
 	}
 	return etcd
 }

@@ -126,9 +126,14 @@ func (m liveMembers) reservationFor(r *cel.Request) (_ reservation.Entry, isNeed
 
 // isCountedOn reports whether the verdict on another request could rely on a pod or a PVC.
 func isCountedOn(object *unstructured.Unstructured) bool {
+	if object.GetDeletionTimestamp() != nil {
+		return false
+	}
+	if object.GetKind() == "Pod" {
+		return countItems(object, "conditions", map[string]string{"type": "Ready", "status": "True"}) > 0
+	}
 	phase, _, _ := unstructured.NestedString(object.Object, "status", "phase")
-	isReady := countItems(object, "conditions", map[string]string{"type": "Ready", "status": "True"}) > 0
-	return object.GetDeletionTimestamp() == nil && (isReady || phase == "Bound")
+	return phase == "Bound"
 }
 
 // canSpareVoters is false for one or two members, whose quorum every disruption ends, and for an Etcd without a cluster to protect.

@@ -171,6 +171,8 @@ func TestRequestsThatReserveNothing(t *testing.T) {
 	unknown.SetUID("guessed")
 	misnamed := readyPod(0)
 	misnamed.SetUID(readyPod(1).GetUID())
+	bound := memberPod(0, false, false)
+	bound.Status.Phase = "Bound"
 	for name, c := range map[string]struct {
 		size     int
 		path     string
@@ -185,6 +187,7 @@ func TestRequestsThatReserveNothing(t *testing.T) {
 		"a forged UID":                     {size: 3, path: Path, object: unknown},
 		"the UID of another pod":           {size: 3, path: Path, object: misnamed},
 		"a forged state to avoid the rule": {size: 3, path: Path, object: memberPod(0, true, true)},
+		"a pod with the phase of a PVC":    {size: 3, path: Path, object: bound},
 		"a pod that is no longer ready":    {size: 3, path: Path, object: readyPod(0), live: memberPod(0, false, false)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -239,6 +242,21 @@ func TestDeletionThatCannotBeReservedIsRefused(t *testing.T) {
 			t.Errorf("got the refusal %q, want %q", got, want)
 		}
 		o.wantNothingReserved()
+	}
+}
+
+func TestFailingLeaseHoldsDrainsOnlyOnce(t *testing.T) {
+	o := newOrders(t, 3, true)
+	o.beforeLease = func(verb string) error { return map[string]error{"update": errors.New("refused by a policy")}[verb] }
+	g := gateOver(t, o.options, o, noon)
+	g.now = func() time.Time { return o.now }
+	for ; o.now.Before(noon.Add(time.Hour)); o.now = o.now.Add(time.Minute) {
+		if askToDelete(t.Context(), t, g, Path, readyPod(0), false).Allowed {
+			t.Fatal("a deletion was admitted without a reservation")
+		}
+	}
+	if got := o.pdb().Status.DisruptedPods["orders-0"]; !got.Time.Equal(noon) {
+		t.Errorf("the entry in the PDB was renewed at %s", got)
 	}
 }
 

@@ -103,6 +103,7 @@ type memberState struct {
 	pod, pvc                                             fields
 	disk                                                 string
 	isVoter, isReady, isPodDeleted, isPVCDeleted, isLate bool
+	isRunning                                            bool
 }
 
 const earlier, outageBegan, later = "2030-01-02T15:00:00Z", "2030-01-02T15:04:05Z", "2030-01-02T15:09:00Z"
@@ -162,7 +163,11 @@ func (g *etcdGenerator) addOrdinal() {
 			"type": "Ready", "status": map[bool]string{true: "True", false: "False"}[m.isReady],
 			"lastTransitionTime": map[bool]string{true: later, false: earlier}[m.isLate],
 		}}
-		status["containerStatuses"] = []any{fields{"name": "etcd", "ready": true}, fields{"name": "guard", "ready": m.isReady || g.chance(0.3)}}
+		m.isRunning = m.isReady || g.chance(0.8)
+		status["containerStatuses"] = []any{
+			fields{"name": "etcd", "ready": true, "state": fields{map[bool]string{true: "running", false: "waiting"}[m.isRunning]: fields{}}},
+			fields{"name": "guard", "ready": m.isReady || g.chance(0.3)},
+		}
 	}
 	if !g.chance(g.faults / 2) {
 		m.pod = fields{"kind": "Pod", "metadata": g.metadata(name, m.isPodDeleted), "status": status}
@@ -214,9 +219,12 @@ func (g *etcdGenerator) etcd() any {
 // isDead restates in Go when member-needed takes a ready pod for dead.
 func (g *etcdGenerator) isDead(m memberState) bool {
 	answers := func(o memberState) bool { return o.pod != nil && o.disk != "Unknown" }
-	return g.isOutage && !g.hasHealthyVoter && m.isVoter && m.isReady && !m.isLate && m.disk == "Unknown" && (m.pvc == nil || !m.isPVCDeleted) &&
+	isSilent := m.isVoter && m.isReady && !m.isLate && m.disk == "Unknown" && (m.pvc == nil || !m.isPVCDeleted)
+	return g.isOutage && !g.hasHealthyVoter && isSilent &&
 		!slices.ContainsFunc(g.ordinals, func(o memberState) bool { return answers(o) && o.isReady }) &&
-		slices.ContainsFunc(g.ordinals, func(o memberState) bool { return answers(o) && o.isVoter && o.disk == "Log" && !o.isPodDeleted })
+		slices.ContainsFunc(g.ordinals, func(o memberState) bool {
+			return answers(o) && o.isVoter && o.disk == "Log" && o.isRunning && !o.isPodDeleted
+		})
 }
 
 func randomDeletion(random *rand.Rand) deletion {

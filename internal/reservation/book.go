@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -33,6 +34,8 @@ type Book struct {
 		client.Writer
 		client.StatusClient
 	}
+	// LeaseFailedAt is when an update of a Lease last failed. See Reserve.
+	LeaseFailedAt atomic.Pointer[time.Time]
 }
 
 // labelsOf returns the labels of an Etcd's objects.
@@ -44,7 +47,7 @@ func labelsOf(etcd string) map[string]string {
 const InstanceLabel = "app.kubernetes.io/instance"
 
 // Read returns the Record of an Etcd. A PDB that only has the Etcd's name is no part of it.
-func (b Book) Read(ctx context.Context, etcd types.NamespacedName) (*Record, error) {
+func (b *Book) Read(ctx context.Context, etcd types.NamespacedName) (*Record, error) {
 	pdb, lease := &policyv1.PodDisruptionBudget{}, &coordinationv1.Lease{}
 	var pdbErr error
 	var both sync.WaitGroup
@@ -72,33 +75,55 @@ func (r *Record) Check(wanted Entry, present Present, now time.Time) error {
 // Reserve adds a reservation to a Record, or returns ErrConflict. The Record cannot be used afterwards.
 //
 // The PDB is written first, because evictions compete only there. In the other order, two deletions could
-// refuse each other for their entries in the Lease, after both have lost to an eviction. No entry is ever
-// taken back, because a repeated request may rely on it.
-func (b Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wanted Entry, present Present, now time.Time) error {
+// refuse each other for their entries in the Lease, after both have lost to an eviction. That is safe
+// too, so the Lease does come first while its updates fail: only the Lease bounds how long the PDB is held.
+// No entry is ever taken back, because a repeated request may rely on it.
+func (b *Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wanted Entry, present Present, now time.Time) error {
 	entry, entries, err := r.with(wanted, present, now)
 	if err != nil {
 		return err
 	}
-	if r.lease == nil { // If a quota or a policy refuses the Lease, nothing would bound the entries in the PDB.
+	if r.lease == nil {
 		r.lease = newLease(etcd)
 		if err := b.Writer.Create(ctx, r.lease); err != nil {
 			return failure("create Lease "+r.lease.Name, err)
 		}
 	}
-	if r.pdb != nil && entry.Member != "" && addToPDB(&r.pdb.Status, entry) {
-		if err := b.Writer.Status().Update(ctx, r.pdb); err != nil {
-			return failure("update the status of PodDisruptionBudget "+etcd.GetName(), err)
+	failedAt := b.LeaseFailedAt.Load()
+	if failedAt != nil && isWithin(unusedWindow, *failedAt, now) {
+		if err := b.writeLease(ctx, r, entries, now); err != nil {
+			return err
 		}
+		return b.writePDB(ctx, r, entry)
 	}
+	if err := b.writePDB(ctx, r, entry); err != nil {
+		return err
+	}
+	return b.writeLease(ctx, r, entries, now)
+}
+
+func (b *Book) writePDB(ctx context.Context, r *Record, entry Entry) error {
+	if r.pdb == nil || entry.Member == "" || !addToPDB(&r.pdb.Status, entry) {
+		return nil
+	}
+	action := "update the status of PodDisruptionBudget " + r.pdb.Name
+	return failure(action, b.Writer.Status().Update(ctx, r.pdb))
+}
+
+func (b *Book) writeLease(ctx context.Context, r *Record, entries []Entry, now time.Time) error {
 	if slices.Equal(entries, r.entries) {
 		return nil
 	}
+	action := "update Lease " + r.lease.Name
 	text, err := json.Marshal(entries)
 	if err == nil {
 		metav1.SetMetaDataAnnotation(&r.lease.ObjectMeta, annotation, string(text))
 		err = b.Writer.Update(ctx, r.lease)
 	}
-	return failure("update Lease "+etcd.GetName()+kube.ReservationsSuffix, err)
+	if err = failure(action, err); err != nil && !errors.Is(err, ErrConflict) {
+		b.LeaseFailedAt.Store(&now)
+	}
+	return err
 }
 
 // addToPDB does what the eviction API does, and reports whether the status has changed.

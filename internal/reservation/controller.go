@@ -33,7 +33,7 @@ type Stop struct {
 }
 
 // ReserveStop makes one attempt to reserve a Stop. It returns why the controller has to wait, as sentences, or nothing.
-func (b Book) ReserveStop(ctx context.Context, stop Stop, now time.Time) (obstacle string, _ error) {
+func (b *Book) ReserveStop(ctx context.Context, stop Stop, now time.Time) (obstacle string, _ error) {
 	etcd := types.NamespacedName{Namespace: stop.Etcd.GetNamespace(), Name: stop.Etcd.GetName()}
 	record, err := b.Read(ctx, etcd)
 	if err != nil || stop.IsEviction && record.pdb != nil {
@@ -57,7 +57,7 @@ func (b Book) ReserveStop(ctx context.Context, stop Stop, now time.Time) (obstac
 			wanted.UID = pod.UID
 		}
 	}
-	if obstacle := stop.obstacle(pods.Items, pvcs.Items, record.Open(present, now)); obstacle != "" {
+	if obstacle := stop.obstacle(pods.Items, pvcs.Items, record.Open(present, now), now); obstacle != "" {
 		return obstacle, nil
 	}
 	return "", b.Reserve(ctx, stop.Etcd, record, wanted, present, now)
@@ -65,7 +65,7 @@ func (b Book) ReserveStop(ctx context.Context, stop Stop, now time.Time) (obstac
 
 // obstacle repeats the controller's decision without the members that were disrupted since the member list was read, or may be.
 // It leaves alone a stop that was unsafe before, because the controller chooses an outage if nothing else can heal the cluster.
-func (s Stop) obstacle(pods []corev1.Pod, pvcs []corev1.PersistentVolumeClaim, open []cel.Reservation) string {
+func (s Stop) obstacle(pods []corev1.Pod, pvcs []corev1.PersistentVolumeClaim, open []cel.Reservation, now time.Time) string {
 	members, causes := slices.Clone(s.Members), []string{}
 	for i, m := range members {
 		name, isOwn := s.Pods[m.ID]
@@ -78,7 +78,7 @@ func (s Stop) obstacle(pods []corev1.Pod, pvcs []corev1.PersistentVolumeClaim, o
 		switch at := slices.IndexFunc(open, func(r cel.Reservation) bool { return r.Member == name }); {
 		case at >= 0:
 			causes = append(causes, open[at].Description)
-		case !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == name && isServing(&p) }):
+		case !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == name && isServing(&p, now) }):
 			causes = append(causes, "Pod "+name+" is stopping or not ready.")
 		case slices.ContainsFunc(pvcs, isDeleted) && !slices.Contains(s.DeletedPVCs, name):
 			causes = append(causes, "PVC data-"+name+" has just been deleted.")
@@ -101,8 +101,12 @@ func (s Stop) isSafe(members []guard.Member) bool {
 	return safe
 }
 
-// isServing accepts a pod that only a user's sidecar keeps unready, which would otherwise hold every scale-in.
-func isServing(pod *corev1.Pod) bool {
+// newPodFor is how long an unready pod may be the successor of one that the member list has as healthy, or may still be connecting.
+const newPodFor = 5 * time.Minute
+
+// isServing accepts the pod of a healthy member that a sidecar or a failing agent keeps unready. The update that heals it must not wait.
+func isServing(pod *corev1.Pod, now time.Time) bool {
 	isAgentReady := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == "guard" && c.Ready })
-	return pod.DeletionTimestamp.IsZero() && (conditions.IsPodReady(pod) || isAgentReady)
+	isNew := isWithin(newPodFor, pod.CreationTimestamp.Time, now)
+	return pod.DeletionTimestamp.IsZero() && (conditions.IsPodReady(pod) || isAgentReady || !isNew)
 }

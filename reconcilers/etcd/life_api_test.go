@@ -43,6 +43,8 @@ type apiStore struct {
 	noExpansion bool
 	// quotaErr is the answer to a dry run that creates a PVC.
 	quotaErr error
+	// stopErr is the answer to the deletion or the eviction of a pod.
+	stopErr error
 	// podErr is the answer to the creation of a pod.
 	podErr error
 	// forbiddenForVolumes is the verb, get or patch, that is refused for PersistentVolumes.
@@ -172,7 +174,10 @@ func (s *apiStore) Delete(_ context.Context, o client.Object, given ...client.De
 	if p := options.Preconditions; p != nil && (p.UID != nil && *p.UID != have.GetUID() || p.ResourceVersion != nil && *p.ResourceVersion != have.GetResourceVersion()) {
 		return apierrors.NewConflict(schema.GroupResource{}, o.GetName(), fmt.Errorf("it is %s at %s", have.GetUID(), have.GetResourceVersion()))
 	}
-	if have.GetDeletionTimestamp().IsZero() {
+	if _, isPod := o.(*corev1.Pod); isPod && s.stopErr != nil {
+		return s.stopErr
+	}
+	if have.GetDeletionTimestamp().IsZero() && options.DryRun == nil {
 		have.SetDeletionTimestamp(&metav1.Time{Time: destroyedAt})
 		put(s, have)
 	}
@@ -304,7 +309,8 @@ func (p storedPart) Create(ctx context.Context, o, sub client.Object, _ ...clien
 	if pod := one[*corev1.Pod](p.apiStore, o.GetName()); pod != nil && (healthy < least || healthy == least && conditions.IsPodReady(pod)) {
 		return apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 	}
-	return p.apiStore.Delete(ctx, o, &client.DeleteOptions{Preconditions: sub.(*policyv1.Eviction).DeleteOptions.Preconditions})
+	options := sub.(*policyv1.Eviction).DeleteOptions
+	return p.apiStore.Delete(ctx, o, &client.DeleteOptions{Preconditions: options.Preconditions, DryRun: options.DryRun})
 }
 
 // Apply makes an object as it is wanted.

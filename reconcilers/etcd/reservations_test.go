@@ -1,12 +1,14 @@
 package etcd
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -15,9 +17,9 @@ import (
 	"github.com/quorate/quorate/internal/testing/edits"
 )
 
-func (l *life) record() (reservation.Book, *reservation.Record, reservation.Present) {
+func (l *life) record() (*reservation.Book, *reservation.Record, reservation.Present) {
 	l.t.Helper()
-	book, present := reservation.Book{Live: l.apiStore, Writer: l.apiStore}, reservation.Present{}
+	book, present := &reservation.Book{Live: l.apiStore, Writer: l.apiStore}, reservation.Present{}
 	record, err := book.Read(l.t.Context(), client.ObjectKeyFromObject(l.etcd()))
 	if err != nil {
 		l.t.Fatal(err)
@@ -46,7 +48,13 @@ func (l *life) reservations() []cel.Reservation {
 	return record.Open(present, l.clock.Now())
 }
 
-func withoutPDB(spec *v1alpha1.EtcdSpec) { spec.PodDisruptionBudget = v1alpha1.BudgetDisabled }
+func lifeWithoutPDB(t *testing.T) *life {
+	l := settledLife(t, 3)
+	l.edit(func(spec *v1alpha1.EtcdSpec) { spec.PodDisruptionBudget = v1alpha1.BudgetDisabled })
+	l.pass()
+	delete(l.apiStore.objects, keyOf(&policyv1.PodDisruptionBudget{}, "main")) // The store has only marked it as deleted.
+	return l
+}
 
 func TestScaleInWaitsForAnAdmittedDeletion(t *testing.T) {
 	l := settledLife(t, 3)
@@ -75,9 +83,7 @@ func TestScaleInReservesItsRemoval(t *testing.T) {
 }
 
 func TestRollingUpdateWithoutPDBWaitsForAnAdmittedDeletion(t *testing.T) {
-	l := settledLife(t, 3)
-	l.edit(withoutPDB)
-	l.pass()
+	l := lifeWithoutPDB(t)
 	l.admitDeletion(2, reservation.DeletePVC)
 	isUnchanged := l.unchanged(0, 1, 2)
 	l.mustChange(newGate(t), edits.Label("example.com/team"))
@@ -87,17 +93,43 @@ func TestRollingUpdateWithoutPDBWaitsForAnAdmittedDeletion(t *testing.T) {
 	l.wantNewVolumes()
 }
 
+func TestRefusedRestartRenewsNoReservation(t *testing.T) {
+	l := lifeWithoutPDB(t)
+	l.apiStore.stopErr = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("refused by a policy"))
+	l.mustChange(newGate(t), edits.Label("example.com/team"))
+	l.passFor(2 * reservation.Lifetime)
+	if open := l.reservations(); len(open) > 0 {
+		t.Errorf("got the reservations %v, want none", open)
+	}
+	l.wantStatus("refused by a policy")
+	l.apiStore.stopErr = nil
+	l.wantNewVolumes()
+}
+
+func TestStopWaitsOnlyForANewUnreadyPod(t *testing.T) {
+	l := settledLife(t, 3)
+	pod := l.pod(2)
+	pod.Status.Conditions, pod.Status.ContainerStatuses = nil, nil
+	stop := reservation.Stop{Etcd: l.etcd(), Members: l.members(), Member: l.seat(0).ID, Action: reservation.Restart}
+	stop.Pods = map[uint64]string{l.seat(0).ID: "main-0", l.seat(1).ID: "main-1", l.seat(2).ID: "main-2"}
+	book, _, _ := l.record()
+	for age, want := range map[time.Duration]string{time.Second: "Pod main-2 is stopping or not ready.", time.Hour: ""} {
+		if got, err := book.ReserveStop(t.Context(), stop, pod.CreationTimestamp.Add(age)); got != want || err != nil {
+			t.Errorf("with a pod of %s, got the obstacle %q and the error %v, want %q", age, got, err, want)
+		}
+	}
+}
+
 func TestRepairAndHibernationIgnoreReservations(t *testing.T) {
 	l := settledLife(t, 3)
 	l.admitDeletion(0, reservation.DeletePod)
-	lost := l.seat(1).ID
 	l.diskOf(1).stale = true
 	l.passFor(reservation.Lifetime - 15*time.Second)
-	if seat := l.seat(1); seat != nil && seat.ID == lost {
-		l.fatal("the replacement of a lost member has waited for a reservation")
+	if l.events("Restarting pod main-1") == 0 {
+		l.fatal("the restart of a crashing member has waited for a reservation")
 	}
-	l.wantNewVolumes()
 
+	l = settledLife(t, 3)
 	l.admitDeletion(0, reservation.DeletePod)
 	l.mustChange(newGate(t), edits.Replicas(0))
 	l.passFor(time.Minute)
@@ -118,7 +150,7 @@ func TestNothingIsReservedWithoutProtection(t *testing.T) {
 
 func TestPDBPaysForADeletedPVCOnce(t *testing.T) {
 	l := settledLife(t, 5)
-	l.diskOf(4).frozenPod = l.pod(4).UID // The replacement waits for this member.
+	l.edit(func(spec *v1alpha1.EtcdSpec) { spec.Paused = true }) // The member is not replaced, and the PDB must still follow.
 	l.admitDeletion(0, reservation.DeletePVC)
 	l.mustDelete(l.claim(0))
 	minAvailable := func() int { return one[*policyv1.PodDisruptionBudget](l.apiStore, "main").Spec.MinAvailable.IntValue() }

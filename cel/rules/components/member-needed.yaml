@@ -64,15 +64,20 @@ variables:
   expression: '!variables.isReady && !variables.isConnecting'
 
 # A pod on a dead node stays ready if no controller corrects that. status.disks shows which agents the manager reaches while it
-# gets no member list. A manager that reaches nobody proves nothing, so another voter has to confirm that the quorum is lost.
+# gets no member list. A manager that reaches nobody proves nothing, so another voter has to confirm that the quorum is lost:
+# its agent answers, its etcd runs, and yet its pod is not ready.
 - name: silentPodNames
   expression: live.etcd.status.?disks.orValue([]).filter(d, d.state == 'Unknown').map(d, d.name)
+- name: runningPodNames
+  expression: |
+    live.pods.filter(p,
+      !has(p.metadata.deletionTimestamp)
+      && p.status.?containerStatuses.orValue([]).exists(c, c.name == 'etcd' && c.?state.?running.hasValue())
+    ).map(p, p.metadata.name)
 - name: hasWitness
   expression: |
     live.etcd.status.?disks.orValue([]).exists(d,
-      d.state == 'Log'
-      && variables.ownVoters.exists(m, m.name == d.name)
-      && live.pods.exists(p, p.metadata.name == d.name && !has(p.metadata.deletionTimestamp)))
+      d.state == 'Log' && d.name in variables.runningPodNames && variables.ownVoters.exists(m, m.name == d.name))
 # A pod that became ready during the outage is alive, whatever an outdated status says.
 - name: wasReadyBeforeOutage
   expression: |

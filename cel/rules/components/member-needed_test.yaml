@@ -24,6 +24,9 @@ x-pods:
 - &p1 {metadata: {name: orders-1}, status: *up}
 - &p2 {metadata: {name: orders-2}, status: *up}
 - &down2 {metadata: {name: orders-2}, status: *down}
+- &witness2
+  metadata: {name: orders-2}
+  status: &without-quorum {<<: *down, containerStatuses: [{name: etcd, state: &running {running: {}}}, &guard {name: guard, state: *running}]}
 x-pvcs:
 - &c0 {metadata: {name: data-orders-0}}
 - &c1 {metadata: {name: data-orders-1}}
@@ -151,11 +154,11 @@ cases:
       status: &two-dead
         members: [*silent0, *sick1, *sick2]
         disks: [&dead0 {name: orders-0, state: Unknown}, &dead1 {name: orders-1, state: Unknown}, &log2 {name: orders-2, state: Log}]
-    pods: &survivor [*p0, *p1, *down2]
+    pods: &survivor [*p0, *p1, *witness2]
   expect: allow
 - name: the second dead pod
   <<: *no-quorum
-  live: {etcd: {status: *two-dead}, pods: [*p0, {metadata: {name: orders-1, deletionTimestamp: *now}, status: *up}, *down2]}
+  live: {etcd: {status: *two-dead}, pods: [*p0, {metadata: {name: orders-1, deletionTimestamp: *now}, status: *up}, *witness2]}
   expect: allow
 - {<<: *pvc, name: the PVC of a dead pod, live: {etcd: {status: *two-dead}, pods: *survivor}, expect: deny}
 - name: the manager reaches no agent either
@@ -164,7 +167,7 @@ cases:
   expect: deny
 - name: the agent of the pod answers
   <<: *no-quorum
-  live: {etcd: {status: {<<: *two-dead, disks: [{name: orders-0, state: Log}, *dead1, *log2]}}, pods: [*p1, *down2]}
+  live: {etcd: {status: {<<: *two-dead, disks: [{name: orders-0, state: Log}, *dead1, *log2]}}, pods: [*p1, *witness2]}
   expect: deny
 - name: another ready pod answers
   <<: *no-quorum
@@ -172,12 +175,18 @@ cases:
   expect: deny
 - name: the witness is no voter
   <<: *no-quorum
-  live: {etcd: {status: {<<: *two-dead, members: [*silent0, *sick1, {<<: *sick2, role: learner}]}}, pods: [*p0, *down2]}
+  live: {etcd: {status: {<<: *two-dead, members: [*silent0, *sick1, {<<: *sick2, role: learner}]}}, pods: [*p0, *witness2]}
   expect: deny
 - {<<: *no-quorum, name: the witness is gone, live: {etcd: {status: *two-dead}, pods: [*p0, *p1]}, expect: deny}
 - name: the witness is being deleted
   <<: *no-quorum
-  live: {etcd: {status: *two-dead}, pods: [*p0, *p1, {metadata: {name: orders-2, deletionTimestamp: *now}, status: *down}]}
+  live: {etcd: {status: *two-dead}, pods: [*p0, *p1, {metadata: {name: orders-2, deletionTimestamp: *now}, status: *without-quorum}]}
+  expect: deny
+- name: the witness's etcd has crashed
+  <<: *no-quorum
+  live:
+    etcd: {status: *two-dead}
+    pods: [*p0, *p1, {metadata: {name: orders-2}, status: {<<: *down, containerStatuses: [{name: etcd, state: {waiting: {}}}, *guard]}}]
   expect: deny
 - name: a voter is healthy despite the outdated disks
   <<: *no-quorum

@@ -1,5 +1,5 @@
 id: new-voter-needed
-doc: During a scale-out, the quorum that a deletion has to leave includes the new voters that the status does not list yet.
+doc: While members join, the quorum that a deletion has to leave includes the new voters that the status does not list yet.
 resources: [v1/pods, v1/persistentvolumeclaims]
 operations: [DELETE]
 live:
@@ -17,8 +17,8 @@ live:
 # An agent promotes its own member, also while no manager runs. member-needed knows only the voters in the status,
 # and would let a fourth voter go beside one of the first three.
 variables:
-- name: isScalingOut
-  expression: live.etcd.?status.?scaleOperation.?type == optional.of('ScalingOut') && !has(live.etcd.metadata.deletionTimestamp)
+- name: hasClusterToProtect
+  expression: live.etcd.?status.?clusterID.hasValue() && !has(live.etcd.metadata.deletionTimestamp) && live.etcd.spec.replicas >= 3
 - name: thisPodName
   expression: "oldSelf.kind == 'Pod' ? oldSelf.metadata.name : oldSelf.metadata.name.substring(size('data-'))"
 - name: isInUse
@@ -57,8 +57,9 @@ variables:
     ).size()
     + variables.foreignVoters.filter(m, m.healthy).size()
 expression: |
-  !variables.isScalingOut
+  !variables.hasClusterToProtect
   || !variables.isInUse
+  || variables.listedPodNames.size() >= live.etcd.spec.replicas
   || variables.newPodNames == []
   || !(variables.thisPodName in variables.listedPodNames + variables.newPodNames)
   || variables.available > (variables.listedVoters.size() + variables.newPodNames.size()) / 2

@@ -36,7 +36,6 @@ defaults:
       status:
         clusterID: c1
         members: [*m0, *m1, *m2, *learner3]
-        scaleOperation: {type: ScalingOut, from: 3, to: 5, startedAt: *now}
     pods: [*p0, *p1, *p2, *p3]
     pvcs: [*c0, *c1, *c2, *c3]
 cases:
@@ -78,7 +77,21 @@ cases:
 - name: the status lists every voter
   live: {etcd: {status: {members: [*m0, *m1, *m2]}}, pods: [*p0, *p1, *down2]}
   expect: {verdict: deny, rule: member-needed}
-- {<<: *new-pod, name: no scale-out, live: {etcd: {status: {scaleOperation: null}}, pods: *one-down}, expect: allow}
+- {<<: *new-pod, name: a replaced member of four, live: {etcd: {spec: {replicas: 4}}, pods: *one-down}, expect: deny}
+- {<<: *new-pod, name: a member that a scale-in has removed, live: {etcd: {spec: {replicas: 3}}, pods: *one-down}, expect: allow}
+- name: a surplus pod beside more voters than the spec wants
+  <<: *new-pod
+  live: {etcd: {spec: {replicas: 3}, status: {members: [*m0, *m1, *m2, {<<: *m2, id: a4, name: orders-4}]}}, pods: *one-down}
+  expect: allow
+- {<<: *new-pod, name: a cluster that has not formed, live: {etcd: {status: {clusterID: null}}, pods: *one-down}, expect: allow}
+- name: the second member of three
+  old: {metadata: {name: orders-1}}
+  live: {etcd: {spec: {replicas: 3}, status: {members: [*m0]}}, pods: [*p0, *p1]}
+  expect: deny
+- name: the second member of two
+  old: {metadata: {name: orders-1}}
+  live: {etcd: {spec: {replicas: 2}, status: {members: [*m0]}}, pods: [*p0, *p1]}
+  expect: allow
 - {<<: *new-pod, name: an Etcd that is being deleted, live: {etcd: {metadata: {deletionTimestamp: *now}}, pods: *one-down}, expect: allow}
 - name: the first new voter beside two of a source
   live: {etcd: {status: {members: [*source0, *source1]}}, pods: [*p0]}

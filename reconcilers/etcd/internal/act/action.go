@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -30,31 +31,47 @@ func (a *Action) call(do func() error) error {
 		return errSecondAction
 	}
 	err := do()
-	if !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) && !apierrors.IsBadRequest(err) && !apierrors.IsTooManyRequests(err) {
+	if !isRefusal(err) {
 		a.actor.taken = a
 	}
 	return err
 }
 
+func isRefusal(err error) bool {
+	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsTooManyRequests(err)
+}
+
 // Reserve takes the turn without a call, for an action that has recorded its intent and continues in the next reconcile.
 func (a *Action) Reserve() error { return a.call(func() error { return nil }) }
 
-func (a *Action) stopPod(ctx context.Context, pod *corev1.Pod, isEviction bool, do func() error) error {
+func (a *Action) stopPod(ctx context.Context, pod *corev1.Pod, isEviction bool, do func(dryRun []string) error) error {
 	if ordinal, own := a.actor.state.Names.Ordinal(pod.Name); own && a.actor.state.HoldsNeededData(ordinal) {
 		return fmt.Errorf("stop pod %s: %w", pod.Name, errDataNeeded)
 	}
 	if err := a.actor.CheckRestart(ctx, pod); err != nil {
 		return err
 	}
+	// A call that a policy refuses every time must not keep renewing its reservation.
+	if a.actor.clients.Reservations != nil && a.actor.memory.refusedPod == pod.UID {
+		if err := do([]string{metav1.DryRunAll}); err != nil {
+			return err
+		}
+	}
 	if err := a.actor.reserveRestart(ctx, pod, isEviction); err != nil {
 		return err
 	}
-	return a.call(do)
+	err := a.call(func() error { return do(nil) })
+	if isRefusal(err) {
+		a.actor.memory.refusedPod = pod.UID
+	}
+	return err
 }
 
 // DeletePod deletes a pod without asking its PodDisruptionBudgets.
 func (a *Action) DeletePod(ctx context.Context, pod *corev1.Pod, options ...client.DeleteOption) error {
-	return a.stopPod(ctx, pod, false, func() error { return a.actor.delete(ctx, pod, options...) })
+	return a.stopPod(ctx, pod, false, func(dryRun []string) error {
+		return a.actor.delete(ctx, pod, append(slices.Clip(options), &client.DeleteOptions{DryRun: dryRun})...)
+	})
 }
 
 // evictionTimeout outlasts a webhook that never answers. It also bounds the retries that client-go
@@ -63,12 +80,12 @@ const evictionTimeout = 35 * time.Second
 
 // EvictPod evicts a pod, and returns the API server's error as it is.
 func (a *Action) EvictPod(ctx context.Context, pod *corev1.Pod) error {
-	return a.stopPod(ctx, pod, true, func() error {
+	return a.stopPod(ctx, pod, true, func(dryRun []string) error {
 		ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
 		defer cancel()
 		return a.actor.clients.Kubernetes.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
 			ObjectMeta:    metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
-			DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(pod.UID))},
+			DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(pod.UID)), DryRun: dryRun},
 		})
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -41,6 +42,8 @@ type Obstacle struct{ Text, Cause string }
 type Memory struct {
 	key, cause string
 	since, at  time.Time
+	// refusedPod is the last pod whose deletion or eviction the API server has refused.
+	refusedPod types.UID
 }
 
 // isInService reports whether stopping the pod of an ordinal for good would leave the cluster worse off.
@@ -159,12 +162,12 @@ func (a *Actor) check(action, template string, run func() error) *Obstacle {
 	}
 	last := a.memory
 	if last.key != key {
-		*last = Memory{key: key, since: s.Clock.Now()}
+		*last = Memory{key: key, since: s.Clock.Now(), refusedPod: last.refusedPod}
 	}
 	if s.Clock.Since(last.at) >= min(max(s.Clock.Since(last.since)/10, minRecheck), maxRecheck) {
 		err := run()
 		if err == nil {
-			a.checked[key], *last = nil, Memory{}
+			a.checked[key], *last = nil, Memory{refusedPod: last.refusedPod}
 			return nil
 		}
 		last.at, last.cause = s.Clock.Now(), diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))

@@ -70,12 +70,10 @@ func (r *Reconciler) Restart(ctx context.Context, action *act.Action, pod *corev
 	if noSpare {
 		pdbs = slices.DeleteFunc(pdbs, func(b policyv1.PodDisruptionBudget) bool { return r.State.Owns(&b) })
 	}
-	mustDelete := noSpare || len(pdbs) > 1
-	// Without its own PDB, an eviction that is bound to fail would keep renewing a reservation.
-	if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 && (mustDelete || !r.State.Owns(&pdbs[i]) && conditions.IsPodReady(pod)) {
-		return fmt.Sprintf("PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pdbs[i].Name), nil
-	}
-	if mustDelete {
+	if noSpare || len(pdbs) > 1 {
+		if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 {
+			return fmt.Sprintf("PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pdbs[i].Name), nil
+		}
 		return "", action.DeletePod(ctx, pod)
 	}
 	if i := slices.IndexFunc(pdbs, isUnprocessed); i >= 0 { // The eviction would block for ten seconds.

@@ -10,11 +10,12 @@ import (
 )
 
 // HoldDrains applies the PDB after the members' data was compared, and reports whether drains wait. It also runs when Sync
-// does not, as in a paused Etcd. It leaves an Etcd alone that has its cluster to itself and has never had a mismatch.
+// does not, as in a paused Etcd. It leaves an Etcd alone that has its cluster to itself and has never had a mismatch,
+// unless a PVC is Terminating.
 func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	s, found := r.State, r.State.Etcd.Status.Repair
 	isOrWasShared := len(s.ForeignMembers())+len(s.Etcd.Status.ForeignMembers) > 0
-	if desired.WantsPDB(s) && (isOrWasShared || found.DataDisputed || !found.LastMismatch.IsZero()) {
+	if desired.WantsPDB(s) && (isOrWasShared || found.DataDisputed || !found.LastMismatch.IsZero() || len(s.TerminatingVoters()) > 0) {
 		if err := r.syncPDB(ctx); err != nil {
 			return r.Out.Tolerate(err)
 		}
