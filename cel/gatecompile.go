@@ -47,9 +47,11 @@ type gateRead struct {
 // the rule's own node in place of the objects. Messages do not see the
 // authorizer there, nor here; the live world only the webhook sees.
 var (
-	gateNameEnv    = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
-	gateEnv        = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
-	gateLiveEnv    = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable, liveVariable, reservationsVariable) })
+	gateNameEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
+	gateEnv     = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
+	gateLiveEnv = sync.OnceValues(func() (*celgo.Env, error) {
+		return newGateEnv(authorizerVariable, liveVariable, reservationsVariable)
+	})
 	gateMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(liveVariable, reservationsVariable) })
 
 	authorizerVariable = celgo.Variable(admissioncel.AuthorizerVarName, library.AuthorizerType)

@@ -128,7 +128,8 @@ func (v *gateVars) of(ctx context.Context, g *gateRule, budget *uint64) interpre
 	if len(g.variables) == 0 {
 		return given
 	}
-	return &variableActivation{Activation: given, variables: g.variables, values: make([]ref.Val, len(g.variables)), ctx: ctx, budget: budget}
+	values := make([]ref.Val, len(g.variables))
+	return &variableActivation{Activation: given, variables: g.variables, values: values, ctx: ctx, budget: budget}
 }
 
 // at binds the variables of the rules at a node.

@@ -280,7 +280,8 @@ func (x *typeChecker) compile(field, expression string, want *celgo.Type) (_ *ce
 	}
 	if cost += min(x.variablesCost, math.MaxUint64-cost); cost > validation.StaticEstimatedCostLimit {
 		line, column := outermostLoop(checked)
-		message := fmt.Sprintf("the estimated cost is %d, and the limit is %d; use fewer nested loops", cost, validation.StaticEstimatedCostLimit)
+		message := fmt.Sprintf("the estimated cost is %d, and the limit is %d; use fewer nested loops",
+			cost, validation.StaticEstimatedCostLimit)
 		return nil, 0, []RuleProblem{{field, line, column, message}}
 	}
 	return checked, cost, nil

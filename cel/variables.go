@@ -146,7 +146,7 @@ func undefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok
 		problem := RuleProblem{Line: len(lines), Column: len([]rune(lines[len(lines)-1])) + 1}
 		problem.Message = fmt.Sprintf("variables.%s is not defined; a variable must be listed before those that read it", found.name)
 		if found.name == "" {
-			problem.Message = "a variable must be read as variables.NAME, without a leading dot; it always has a value, so has() cannot test it"
+			problem.Message = "a variable must be read as variables.NAME, without a leading dot; it is always set, so has() cannot test it"
 		}
 		return problem, true
 	}
@@ -177,7 +177,8 @@ func (g *gateRule) compileVariables(env, messageEnv *celgo.Env) (_, _ *celgo.Env
 		if err != nil {
 			return nil, nil, fmt.Errorf("variables[%d] (%s): %w", i, v.Name, err)
 		}
-		g.variables = append(g.variables, gateVariable{v.Reference(), program, checked.OutputType().TypeName() == types.OptionalType.TypeName()})
+		isOptional := checked.OutputType().TypeName() == types.OptionalType.TypeName()
+		g.variables = append(g.variables, gateVariable{v.Reference(), program, isOptional})
 	}
 	messageEnv, err = messageEnv.Extend(declarations...)
 	return env, messageEnv, err
@@ -197,7 +198,8 @@ func (r *Rule) variablesProblem() error {
 	}
 	// A policy's variable has no optional type, so has() would find no field in it.
 	if i := slices.IndexFunc(g.variables, func(v gateVariable) bool { return v.isOptional }); i >= 0 {
-		return fmt.Errorf("variables[%d] (%s): an optional value is %w; end the expression with orValue()", i, r.Variables[i].Name, ErrNotForPolicy)
+		return fmt.Errorf("variables[%d] (%s): an optional value is %w; end the expression with orValue()",
+			i, r.Variables[i].Name, ErrNotForPolicy)
 	}
 	return nil
 }

@@ -96,11 +96,13 @@ func TestInvalidVariables(t *testing.T) {
 }
 
 func TestTheWebhookIsCalledForWhatVariablesRead(t *testing.T) {
-	rule := withVariables("r", "variables.kept", "before: oldSelf.metadata.labels.team", "kept: self.metadata.labels.team == variables.before",
+	rule := withVariables("r", "variables.kept", "before: oldSelf.metadata.labels.team",
+		"kept: self.metadata.labels.team == variables.before",
 		"unused: self.status")
 	rule.Path = ""
 	condition, err := WebhookCondition(widgetRules(rule))
-	if err != nil || !strings.Contains(condition, `object[?"metadata"][?"labels"][?"team"] != oldObject`) || strings.Contains(condition, "status") {
+	if err != nil || !strings.Contains(condition, `object[?"metadata"][?"labels"][?"team"] != oldObject`) ||
+		strings.Contains(condition, "status") {
 		t.Errorf("got the condition %q and the error %v, want one that compares only the label", condition, err)
 	}
 }

@@ -68,6 +68,7 @@ func TestOnlyOwnAccountsAreBound(t *testing.T) {
 	}
 }
 
+// The role for reservations is apart from these, and a policy narrows it.
 func TestWebhookWritesOnlyTheStatusOfRules(t *testing.T) {
 	for _, r := range slices.Concat(rules(t)["quorate-webhook"], rules(t)["quorate-system/quorate-webhook-ca"]) {
 		writes := slices.ContainsFunc(r.Verbs, func(verb string) bool { return verb != "get" && verb != "list" && verb != "watch" })
@@ -176,7 +177,7 @@ func TestSecretsAreNotListed(t *testing.T) {
 // and the override by a role that joins no other.
 func TestRolesForPeople(t *testing.T) {
 	for _, role := range all[*rbacv1.ClusterRole](t) {
-		if role.Name == "quorate-controller" || role.Name == "quorate-webhook" {
+		if role.Name == "quorate-controller" || role.Name == "quorate-webhook" || strings.HasSuffix(role.Name, "-reservations") {
 			continue
 		}
 		for _, r := range role.Rules {

@@ -38,7 +38,8 @@ func TestExplorationOfDisruptions(t *testing.T) {
 // The exploration would prove nothing if it could not find the faults that reservations exist for.
 func TestExplorationFindsLostQuorumsWithoutReservations(t *testing.T) {
 	for _, requests := range [][]disruption{
-		{{deletePod, 0}, {deletePod, 1}}, {{deletePVC, 0}, {deletePVC, 1}}, {{deletePVC, 0}, {evictPod, 1}}, {{deletePod, 0}, {removeMember, 2}},
+		{{deletePod, 0}, {deletePod, 1}}, {{deletePVC, 0}, {deletePVC, 1}},
+		{{deletePVC, 0}, {evictPod, 1}}, {{deletePod, 0}, {removeMember, 2}},
 	} {
 		x := newExplorer(t, scenario{pods: 3, listed: 3, replicas: 3, hasPDB: true, requests: requests})
 		x.newGate = func(api client.Client) *Gate {

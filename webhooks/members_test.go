@@ -56,7 +56,8 @@ func memberPVC(ordinal int, isDeleted bool) *corev1.PersistentVolumeClaim {
 }
 
 func healthyVoter(ordinal int) v1alpha1.EtcdMember {
-	return v1alpha1.EtcdMember{Name: podName(ordinal), ID: v1alpha1.HexID(fmt.Sprintf("a%d", ordinal)), Role: v1alpha1.RoleVoter, Healthy: true}
+	id := v1alpha1.HexID(fmt.Sprintf("a%d", ordinal))
+	return v1alpha1.EtcdMember{Name: podName(ordinal), ID: id, Role: v1alpha1.RoleVoter, Healthy: true}
 }
 
 func ordersEtcd(replicas int, members ...v1alpha1.EtcdMember) *v1alpha1.Etcd {
@@ -138,7 +139,9 @@ func gateOver(t testing.TB, options Options, api client.Client, now time.Time) *
 }
 
 // askToDelete sends the review of a deletion to a path of the gate.
-func askToDelete(ctx context.Context, t testing.TB, g *Gate, path string, object client.Object, isDryRun bool) *admissionv1.AdmissionResponse {
+func askToDelete(
+	ctx context.Context, t testing.TB, g *Gate, path string, object client.Object, isDryRun bool,
+) *admissionv1.AdmissionResponse {
 	t.Helper()
 	resource := "pods"
 	if _, isPVC := object.(*corev1.PersistentVolumeClaim); isPVC {

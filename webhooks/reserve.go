@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -30,17 +30,17 @@ const (
 )
 
 // disruptedEtcd returns the Etcd whose member a request would disrupt, if the gate reserves for such requests.
-func (g *Gate) disruptedEtcd(review *reviewRequest, r *cel.Request) (etcd types.NamespacedName, ok bool) {
+func (g *Gate) disruptedEtcd(review *reviewRequest, r *cel.Request) (etcd client.ObjectKey, ok bool) {
 	if g.reservations == nil || review.isOnlyWarned || r.Operation != cel.Delete || r.Resource != podResource && r.Resource != pvcResource ||
 		g.controller.is(r.User) {
 		return etcd, false
 	}
 	name, _, _ := unstructured.NestedString(r.OldObject, "metadata", "labels", reservation.InstanceLabel)
-	return types.NamespacedName{Namespace: r.Namespace, Name: name}, len(validation.IsDNS1123Subdomain(name)) == 0
+	return client.ObjectKey{Namespace: r.Namespace, Name: name}, len(validation.IsDNS1123Subdomain(name)) == 0
 }
 
 // judgeAndReserve lets the rules decide with the reservations of others, and reserves what they admit. After a conflict they decide again.
-func (g *Gate) judgeAndReserve(ctx context.Context, b budget, etcd types.NamespacedName, r *cel.Request, res resource) (cel.Verdict, error) {
+func (g *Gate) judgeAndReserve(ctx context.Context, b budget, etcd client.ObjectKey, r *cel.Request, res resource) (cel.Verdict, error) {
 	for attempt := 1; ; attempt++ {
 		verdict, err := g.attemptReservation(ctx, b, etcd, r, res)
 		_, isRefusal := errors.AsType[*refusal](err)
@@ -53,12 +53,12 @@ func (g *Gate) judgeAndReserve(ctx context.Context, b budget, etcd types.Namespa
 		}
 		kind := map[string]string{podResource: "pod/", pvcResource: "pvc/"}[r.Resource]
 		override := shell.Command("kubectl", "annotate", "-n", r.Namespace, kind+r.Name, v1alpha1.AnnotationSkipProtection+"=true")
-		return verdict, refuseForNow(notReserved, "the deletion is refused because it could not be reserved: %s; nothing was deleted, try again later, "+
-			"or skip all checks of this object with: %s", b.cause(err), override)
+		return verdict, refuseForNow(notReserved, "the deletion is refused because it could not be reserved: %s; "+
+			"nothing was deleted, try again later, or skip all checks of this object with: %s", b.cause(err), override)
 	}
 }
 
-func (g *Gate) attemptReservation(ctx context.Context, b budget, etcd types.NamespacedName, r *cel.Request, res resource) (cel.Verdict, error) {
+func (g *Gate) attemptReservation(ctx context.Context, b budget, etcd client.ObjectKey, r *cel.Request, res resource) (cel.Verdict, error) {
 	reading, cancel := b.bound(ctx)
 	defer cancel()
 	record, err := g.reservations.Read(reading, etcd)

@@ -120,7 +120,8 @@ func TestReservationHoldsOthersUntilItExpires(t *testing.T) {
 		o := newOrders(t, 3, hasPDB)
 		o.admits(memberPVC(0, false))
 		o.now = noon.Add(reservation.Lifetime - time.Second)
-		const named = "The deletion of PVC data-orders-0 was admitted, and is reserved until it is done or until 2030-01-02T12:02:00Z. (member-needed)"
+		const named = "The deletion of PVC data-orders-0 was admitted, " +
+			"and is reserved until it is done or until 2030-01-02T12:02:00Z. (member-needed)"
 		o.refuses(readyPod(1), named)
 		o.refuses(memberPVC(2, false), named)
 		o.now = noon.Add(reservation.Lifetime)
@@ -236,8 +237,9 @@ func TestDeletionThatCannotBeReservedIsRefused(t *testing.T) {
 	} {
 		o := newOrders(t, 3, true)
 		o.beforeLease = func(string) error { return failure }
-		want = "the deletion is refused because it could not be reserved: " + want + "; nothing was deleted, try again later, or skip all checks " +
-			"of this object with: kubectl annotate -n ns pvc/data-orders-0 quorate.dev/skip-protection=true (not-reserved)"
+		want = "the deletion is refused because it could not be reserved: " + want + "; nothing was deleted, try again later, " +
+			"or skip all checks of this object with: " +
+			"kubectl annotate -n ns pvc/data-orders-0 quorate.dev/skip-protection=true (not-reserved)"
 		if got := o.refusal(Path, memberPVC(0, false), false); got != want {
 			t.Errorf("got the refusal %q, want %q", got, want)
 		}
@@ -276,7 +278,8 @@ func TestUnusedReservationsAreBounded(t *testing.T) {
 		o.admits(readyPod(i))
 	}
 	o.now = noon.Add(3 * reservation.Lifetime)
-	o.refuses(memberPVC(0, false), "several recent deletions were admitted but did not happen, so none is reserved before 2030-01-02T12:12:00Z")
+	o.refuses(memberPVC(0, false), "several recent deletions were admitted but did not happen, "+
+		"so none is reserved before 2030-01-02T12:12:00Z")
 	o.admits(memberPod(0, false, false))
 	o.now = noon.Add(12 * time.Minute)
 	o.admits(memberPVC(0, false))
@@ -314,7 +317,8 @@ func TestForgedReviewsLeaveDrainsTheirTurn(t *testing.T) {
 		}
 		for start := range len(held) - window {
 			if free := strings.Count(fmt.Sprint(held[start:start+window]), "false"); time.Duration(free)*step < 6*time.Minute {
-				t.Fatalf("with seed %d, evictions are free for only %s of the twelve minutes from step %d", seed, time.Duration(free)*step, start)
+				t.Fatalf("with seed %d, evictions are free for only %s of the twelve minutes from step %d",
+					seed, time.Duration(free)*step, start)
 			}
 		}
 	}

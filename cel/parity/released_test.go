@@ -148,7 +148,8 @@ func (g *etcdGenerator) metadata(name string, isDeleted bool) fields {
 
 func (g *etcdGenerator) addOrdinal() {
 	name := fmt.Sprintf("orders-%d", len(g.ordinals))
-	m := memberState{isReady: !g.chance(g.faults), isPodDeleted: g.chance(g.faults / 2), isPVCDeleted: g.chance(g.faults / 2), isLate: g.chance(0.2)}
+	m := memberState{isReady: !g.chance(g.faults), isPodDeleted: g.chance(g.faults / 2), isPVCDeleted: g.chance(g.faults / 2)}
+	m.isLate = g.chance(0.2)
 	if !g.chance(g.faults / 2) {
 		_, m.isVoter = g.addMember(name)
 	}
@@ -164,8 +165,9 @@ func (g *etcdGenerator) addOrdinal() {
 			"lastTransitionTime": map[bool]string{true: later, false: earlier}[m.isLate],
 		}}
 		m.isRunning = m.isReady || g.chance(0.8)
+		state := map[bool]string{true: "running", false: "waiting"}[m.isRunning]
 		status["containerStatuses"] = []any{
-			fields{"name": "etcd", "ready": true, "state": fields{map[bool]string{true: "running", false: "waiting"}[m.isRunning]: fields{}}},
+			fields{"name": "etcd", "ready": true, "state": fields{state: fields{}}},
 			fields{"name": "guard", "ready": m.isReady || g.chance(0.3)},
 		}
 	}
@@ -173,7 +175,8 @@ func (g *etcdGenerator) addOrdinal() {
 		m.pod = fields{"kind": "Pod", "metadata": g.metadata(name, m.isPodDeleted), "status": status}
 	}
 	if phase := map[bool]string{true: "Pending", false: "Bound"}[g.chance(g.faults/2)]; !g.chance(g.faults / 2) {
-		m.pvc = fields{"kind": "PersistentVolumeClaim", "metadata": g.metadata("data-"+name, m.isPVCDeleted), "status": fields{"phase": phase}}
+		metadata := g.metadata("data-"+name, m.isPVCDeleted)
+		m.pvc = fields{"kind": "PersistentVolumeClaim", "metadata": metadata, "status": fields{"phase": phase}}
 	}
 	g.ordinals = append(g.ordinals, m)
 }
@@ -195,7 +198,8 @@ func (g *etcdGenerator) addDispute(metadata, status fields) {
 
 func (g *etcdGenerator) etcd() any {
 	metadata, status := g.metadata("orders", g.chance(0.02)), fields{}
-	for name, list := range map[string][]any{"members": g.members, "foreignMembers": g.foreign, "removedMembers": g.removed, "disks": g.disks} {
+	lists := map[string][]any{"members": g.members, "foreignMembers": g.foreign, "removedMembers": g.removed, "disks": g.disks}
+	for name, list := range lists {
 		if len(list) > 0 {
 			status[name] = list
 		}

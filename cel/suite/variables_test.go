@@ -75,7 +75,8 @@ func TestErrorsInVariablesHaveTheirPosition(t *testing.T) {
 // policy check must not judge a rule by a status that the manifest lacks.
 func TestStatusIsSeenThroughVariables(t *testing.T) {
 	for variable, want := range map[string]bool{
-		"oldSelf.status": true, "oldSelf.?status.orValue({})": true, "oldSelf.status.phase": true, "oldSelf.status.known": false, "oldSelf.spec": false,
+		"oldSelf.status": true, "oldSelf.?status.orValue({})": true, "oldSelf.status.phase": true,
+		"oldSelf.status.known": false, "oldSelf.spec": false,
 	} {
 		rule := &cel.Rule{Expression: "variables.v.phase != ''", Variables: []cel.Variable{{Name: "v", Expression: variable}}}
 		if got := readsOfRule(rule).statusBeyond([]string{"known"}); got != want {

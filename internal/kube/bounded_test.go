@@ -75,6 +75,8 @@ func TestResponsesAreBounded(t *testing.T) {
 		{"/proxy/apis/quorate.dev/v1alpha1/etcds", "", maxListed, dial.ErrTooLong},
 		{"/apis/quorate.dev/v1alpha1/namespaces/api/etcds/a", "", maxObject / 4, nil},
 		{"/apis/quorate.dev/v1alpha1/namespaces/api/etcds/a", "", maxObject / 2, dial.ErrTooLong},
+		{"/apis/coordination.k8s.io/v1/namespaces/shop/leases/a" + ReservationsSuffix, "", maxObject / 2, dial.ErrTooLong},
+		{"/apis/coordination.k8s.io/v1/namespaces/quorate-system/leases/quorate-controllers", "", maxObject / 2, nil},
 		{"/api/v1/namespaces/shop", "", maxObject / 2, dial.ErrTooLong},
 		{"/apis/apiextensions.k8s.io/v1/customresourcedefinitions/etcds.quorate.dev", "", maxObject, nil},
 		{"/apis/quorate.dev/v1alpha1/admissionrules", "", maxListed, nil},

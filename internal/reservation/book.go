@@ -146,7 +146,9 @@ func addToPDB(status *policyv1.PodDisruptionBudgetStatus, e Entry) bool {
 func newLease(etcd metav1.Object) *coordinationv1.Lease {
 	return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
 		Namespace: etcd.GetNamespace(), Name: etcd.GetName() + kube.ReservationsSuffix, Labels: labelsOf(etcd.GetName()),
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Etcd", Name: etcd.GetName(), UID: etcd.GetUID()}},
+		OwnerReferences: []metav1.OwnerReference{
+			{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Etcd", Name: etcd.GetName(), UID: etcd.GetUID()},
+		},
 	}}
 }
 

@@ -106,7 +106,9 @@ const newPodFor = 5 * time.Minute
 
 // isServing accepts the pod of a healthy member that a sidecar or a failing agent keeps unready. The update that heals it must not wait.
 func isServing(pod *corev1.Pod, now time.Time) bool {
-	isAgentReady := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == "guard" && c.Ready })
+	isAgentReady := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.Name == "guard" && c.Ready
+	})
 	isNew := isWithin(newPodFor, pod.CreationTimestamp.Time, now)
 	return pod.DeletionTimestamp.IsZero() && (conditions.IsPodReady(pod) || isAgentReady || !isNew)
 }

@@ -136,7 +136,7 @@ func (r *Record) Open(present Present, now time.Time) (open []cel.Reservation) {
 // ErrTooManyUnused refuses a deletion because the reservations of earlier ones were not used.
 var ErrTooManyUnused = errors.New("several recent deletions were admitted but did not happen")
 
-// with returns the reservation for a request, and the entries that the Lease then has. A recent reservation for the same object serves again.
+// with returns the reservation for a request, and the entries that the Lease then has. A recent one for the same object serves again.
 func (r *Record) with(wanted Entry, present Present, now time.Time) (Entry, []Entry, error) {
 	for _, e := range r.entries {
 		if e.UID == wanted.UID && e.Action == wanted.Action && isWithin(renewAfter, e.At, now) {
@@ -150,7 +150,8 @@ func (r *Record) with(wanted Entry, present Present, now time.Time) (Entry, []En
 	unused := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !isUnused(e) })
 	slices.SortFunc(unused, func(a, b Entry) int { return a.At.Compare(b.At) })
 	if wanted.isDeletion() && heldBy(unused) > maxUnused {
-		return wanted, nil, fmt.Errorf("%w, so none is reserved before %s", ErrTooManyUnused, unused[0].At.Add(unusedWindow).Format(time.RFC3339))
+		next := unused[0].At.Add(unusedWindow)
+		return wanted, nil, fmt.Errorf("%w, so none is reserved before %s", ErrTooManyUnused, next.Format(time.RFC3339))
 	}
 	return wanted, entries, nil
 }

@@ -66,7 +66,7 @@ subjects:
   name: quorate-controller
   namespace: quorate-system
 ---
-# RBAC cannot restrict a write by labels or by the end of a name, so this policy does. Without it, Quorate could
+# RBAC cannot restrict a write by labels or by the end of a name, so this policy does. Without it, the webhook could
 # take over the Leases of nodes and of leader elections, and release the evictions of any application.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -88,12 +88,11 @@ spec:
       resources: [poddisruptionbudgets/status]
   matchConditions:
   # It names no namespace, so that it still applies after kustomize has changed that. The controller
-  # has other Leases in its own namespace.
+  # has other Leases, for its election and in the namespace of each TalosCluster.
   - name: quorate
     expression: |-
       request.userInfo.username.matches('^system:serviceaccount:[^:]+:quorate-(webhook|controller)$')
-      && !(request.resource.resource == 'leases'
-        && request.userInfo.username == 'system:serviceaccount:' + request.namespace + ':quorate-controller')
+      && !(request.resource.resource == 'leases' && request.userInfo.username.endsWith(':quorate-controller'))
   variables:
   - name: labels
     expression: "(oldObject == null ? object : oldObject).metadata.?labels.orValue({})"
@@ -117,7 +116,8 @@ spec:
       request.resource.resource == 'leases'
       || object.metadata.?annotations == oldObject.metadata.?annotations
         && dyn(object).status.?disruptionsAllowed.orValue(0) <= dyn(oldObject).status.?disruptionsAllowed.orValue(0)
-        && ['observedGeneration', 'currentHealthy', 'desiredHealthy'].all(field, dyn(object).status[?field] == dyn(oldObject).status[?field])
+        && ['observedGeneration', 'currentHealthy', 'desiredHealthy'].all(field,
+          dyn(object).status[?field] == dyn(oldObject).status[?field])
         && dyn(oldObject).status.?disruptedPods.orValue({}).all(pod, pod in dyn(object).status.?disruptedPods.orValue({}))
     message: A reservation can only add disrupted pods to a PodDisruptionBudget, and allow fewer disruptions.
     reason: Forbidden

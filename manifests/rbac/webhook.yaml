@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 ---
-# Apart from reservations, the webhook writes only the status of AdmissionRules. It signs its serving certificate with a CA that the manager maintains.
+# This role writes only the status of AdmissionRules. The webhook signs its certificate with a CA that the manager maintains.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -26,7 +26,9 @@ x-pods:
 - &down2 {metadata: {name: orders-2}, status: *down}
 - &witness2
   metadata: {name: orders-2}
-  status: &without-quorum {<<: *down, containerStatuses: [{name: etcd, state: &running {running: {}}}, &guard {name: guard, state: *running}]}
+  status: &without-quorum
+    <<: *down
+    containerStatuses: [{name: etcd, state: &running {running: {}}}, &guard {name: guard, state: *running}]
 x-pvcs:
 - &c0 {metadata: {name: data-orders-0}}
 - &c1 {metadata: {name: data-orders-1}}

@@ -57,10 +57,12 @@ cases:
   live: {pvcs: [*c0, *c1, *c2, {metadata: {name: data-orders-3, deletionTimestamp: *now}}]}
   expect: deny
 - {<<: *new-pod, name: the new voter while another is down, live: {pods: &one-down [*p0, *p1, *down2, *p3]}, expect: deny}
-- {<<: *new-pvc, name: the new voter's PVC while another is down, live: {pods: *one-down}, expect: deny, messageContains: Deleting PVC data-orders-3}
+- {<<: *new-pvc, name: its PVC while another is down, live: {pods: *one-down}, expect: deny, messageContains: Deleting PVC data-orders-3}
 - name: the fifth voter while another is down
   <<: *new-pod
-  live: {pods: [*p0, *p1, *down2, *p3, {metadata: {name: orders-4}, status: *up}], pvcs: [*c0, *c1, *c2, *c3, {metadata: {name: data-orders-4}}]}
+  live:
+    pods: [*p0, *p1, *down2, *p3, {metadata: {name: orders-4}, status: *up}]
+    pvcs: [*c0, *c1, *c2, *c3, {metadata: {name: data-orders-4}}]
   expect: allow
 - {name: a pod that is down, old: {metadata: {name: orders-2}, status: *down}, live: {pods: [*p0, *down2, *p3]}, expect: allow}
 - {name: a Terminating pod by force, old: {metadata: {name: orders-3, deletionTimestamp: *now}}, live: {pods: *one-down}, expect: allow}

@@ -150,4 +150,6 @@ func excludedByName(selector *metav1.LabelSelector) (names []string) {
 }
 
 // dryRunnable are the side effects with which the API server sends a webhook its dry runs.
-var dryRunnable = []admissionregistrationv1.SideEffectClass{admissionregistrationv1.SideEffectClassNone, admissionregistrationv1.SideEffectClassNoneOnDryRun}
+var dryRunnable = []admissionregistrationv1.SideEffectClass{
+	admissionregistrationv1.SideEffectClassNone, admissionregistrationv1.SideEffectClassNoneOnDryRun,
+}

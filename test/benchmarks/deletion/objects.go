@@ -97,7 +97,8 @@ func (b *bench) createEtcd(ctx context.Context, name string, replicas int) (etcd
 	}
 	for i := range replicas {
 		owner.Status.Members = append(owner.Status.Members, v1alpha1.EtcdMember{
-			Name: e.member(i), ID: v1alpha1.HexID(fmt.Sprint("a", i)), Role: v1alpha1.RoleVoter, Started: true, Healthy: true, Leader: i == 1,
+			Name: e.member(i), ID: v1alpha1.HexID(fmt.Sprint("a", i)),
+			Role: v1alpha1.RoleVoter, Started: true, Healthy: true, Leader: i == 1,
 		})
 		if err := errors.Join(b.createPVC(ctx, e, i), b.createPod(ctx, e, i)); err != nil {
 			return e, fmt.Errorf("create member %s: %w", e.member(i), err)

@@ -39,7 +39,7 @@
 {{- end }}
 {{- if not .Values.externalBackupsOnly }}
 {{- $separate := include "quorate.isOn" .Values.webhook.separate }}
-{{- $purpose := "Apart from reservations, the webhook writes only the status of AdmissionRules. It signs its serving certificate with a CA that the manager maintains." }}
+{{- $purpose := "This role writes only the status of AdmissionRules. The webhook signs its certificate with a CA that the manager maintains." }}
 {{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-webhook" "account" (ternary "quorate-controller" "quorate-webhook" (empty $separate)) "namespaced" (include "quorate.webhook.namespaced" .) "cluster" (include "quorate.webhook.cluster" .)) }}
 {{- if $separate }}
 ---

@@ -25,7 +25,8 @@ const maxAttempts = 5
 // members, restores, recoveries, hibernation and the deletion of the Etcd therefore never wait for a reservation.
 func (a *Actor) needsReservation(m guard.Member) bool {
 	s := a.state
-	if a.clients.Reservations == nil || s.View == nil || a.mayStopAll || s.Etcd.Status.Recovery != nil || s.Replicas() == 0 || s.DeletedAt() != nil {
+	if a.clients.Reservations == nil || s.View == nil || a.mayStopAll ||
+		s.Etcd.Status.Recovery != nil || s.Replicas() == 0 || s.DeletedAt() != nil {
 		return false
 	}
 	count := guard.CountOf(s.View.Members)
