@@ -27,7 +27,7 @@ const (
 	deletePod requestKind = iota
 	deletePVC
 	evictPod
-	// The controller restarts a pod without an eviction, or removes a member.
+	// The controller restarts a pod in a way that does not reserve in the PDB by itself, or removes a member.
 	restartPod
 	removeMember
 )
@@ -218,6 +218,7 @@ func (r *replay) stop(d disruption) {
 	}
 	stop := reservation.Stop{Etcd: ordersEtcd(r.replicas), Member: uint64(d.member + 1), Action: reservation.Restart}
 	stop.Members, stop.Pods = membersIn(r.list)
+	stop.IsEviction = d.kind == restartPod && !r.hasPDB
 	isSafe, _ := guard.MayRestart(stop.Members, stop.Member)
 	if d.kind == removeMember {
 		// A scale-in waits while a member that stays has a Terminating PVC.

@@ -201,8 +201,8 @@ func (x *explorer) brokenPromise(s exploredState) string {
 	case (s.voters &^ s.deletedPVCs).count() < quorum:
 		return "the voters that keep their data are no quorum"
 	// Kubernetes drops the entry for a PVC while its pod is missing. An eviction then counts on the next pod, which does serve.
-	// So does the controller, which could not replace members with deleted PVCs otherwise.
-	case (s.running()&^s.deletedPVCs).count() < quorum && !(x.podsReturn && x.hasPDB) && !slices.ContainsFunc(x.requests, isOfController):
+	// So does the controller when it deletes a pod, for which it has asked the PDB before.
+	case (s.running()&^s.deletedPVCs).count() < quorum && !(x.hasPDB && (x.podsReturn || slices.ContainsFunc(x.requests, isOfController))):
 		return "the running voters that keep their data are no quorum"
 	// The intent to remove a member holds others even if the removal has to wait.
 	case areAllOver && !s.hasExpired && s.status.intended == 0 && !x.hasLeaseFailed &&

@@ -80,8 +80,9 @@ func (s Stop) obstacle(pods []corev1.Pod, pvcs []corev1.PersistentVolumeClaim, o
 			causes = append(causes, open[at].Description)
 		case !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == name && isServing(&p, now) }):
 			causes = append(causes, "Pod "+name+" is stopping or not ready.")
-		case slices.ContainsFunc(pvcs, isDeleted) && !slices.Contains(s.DeletedPVCs, name):
-			causes = append(causes, "PVC data-"+name+" has just been deleted.")
+		// An eviction waits as the PDB would make it. Other stops may be what replaces the members with the known PVCs.
+		case slices.ContainsFunc(pvcs, isDeleted) && (s.IsEviction || !slices.Contains(s.DeletedPVCs, name)):
+			causes = append(causes, "PVC data-"+name+" is Terminating.")
 		default:
 			continue
 		}

@@ -93,6 +93,19 @@ func TestRollingUpdateWithoutPDBWaitsForAnAdmittedDeletion(t *testing.T) {
 	l.wantNewVolumes()
 }
 
+func TestRollingUpdateWithoutPDBWaitsForTheReplacementOfADeletedPVC(t *testing.T) {
+	l := lifeWithoutPDB(t)
+	l.mustDelete(l.claim(0))
+	l.mustChange(newGate(t), edits.Label("example.com/team"))
+	stop := reservation.Stop{Etcd: l.etcd(), Members: l.members(), Member: l.seat(1).ID, Action: reservation.Restart, IsEviction: true}
+	stop.Pods, stop.DeletedPVCs = map[uint64]string{l.seat(0).ID: "main-0", l.seat(1).ID: "main-1"}, []string{"main-0"}
+	book, _, _ := l.record()
+	if got, err := book.ReserveStop(t.Context(), stop, l.clock.Now()); got != "PVC data-main-0 is Terminating." || err != nil {
+		t.Errorf("got the obstacle %q and the error %v, want the Terminating PVC", got, err)
+	}
+	l.wantNewVolumes()
+}
+
 func TestRefusedRestartRenewsNoReservation(t *testing.T) {
 	l := lifeWithoutPDB(t)
 	l.apiStore.stopErr = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("refused by a policy"))
