@@ -77,6 +77,8 @@ type CompiledRule struct {
 	Rule *Rule
 	// Err is set if the rule does not compile. Each request that it applies to then ends in that error.
 	Err error
+	// Flaws are mistakes that do not keep the rule from compiling. Only the requests that reach one end in an error.
+	Flaws []RuleProblem
 
 	gate *gateRule
 }
@@ -85,6 +87,7 @@ type CompiledRule struct {
 // in effect after an upgrade has changed the schema or the cost estimates.
 func CompileOwnRule(a *v1alpha1.AdmissionRule) *CompiledRule {
 	c := &CompiledRule{Rule: OwnRule(a)}
+	c.Flaws = c.Rule.zoneProblems()
 	if c.gate, c.Err = compileGateRule(c.Rule); c.Err != nil {
 		// The selector still limits the effect of a broken rule, unless it is broken itself.
 		limits := *c.Rule
@@ -225,7 +228,7 @@ type ownActivation struct {
 func (a *ownActivation) ResolveName(name string) (any, bool) {
 	switch name {
 	case nowVar:
-		return types.Timestamp{Time: a.request.Now}, !a.request.Now.IsZero()
+		return types.Timestamp{Time: a.request.Now.UTC()}, !a.request.Now.IsZero()
 	case factsVar:
 		if a.facts == nil {
 			a.facts = lazyFacts(a.request)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"go/build"
 	"slices"
 	"strings"
 	"testing"
@@ -41,6 +42,14 @@ func TestRuleChecker(t *testing.T) {
 	for _, tt := range []struct{ name, spec, want string }{
 		{"labels", "expression: self.metadata.?labels[?'team'].hasValue() && self.metadata.namespace != 'x'", ""},
 		{"times", "expression: now - timestamp(self.metadata.creationTimestamp) > duration('1h')", ""},
+		{"zones", "expression: now.getDayOfWeek('Europe/Berlin') + now.getHours('-08:00') + now.getDate('UTC') + now.getMonth() > 0", ""},
+		{"misspelt-zone", "expression: true || now.getHours('Europe/Berlim') < 17",
+			`spec.expression: line 1, column 22: unknown time zone "Europe/Berlim"`},
+		{"zone-of-the-machine", "expression: now.getHours('Local') < 17", `spec.expression: line 1, column 14: unknown time zone "Local"`},
+		{"zone-of-some-machines", "expression: now.getHours('posix/UTC') < 17", "spec.expression: line 1, column 14: unknown time zone"},
+		{"bad-offset", "expression: now.getHours('+01:75') < 17", "spec.expression: line 1, column 14: unknown time zone"},
+		{"zone-in-variable", "variables: [{name: zone, expression: \"'Berlin'\"}]\nexpression: now.getHours(variables.zone) < 17",
+			`spec.expression: line 1, column 23: unknown time zone "Berlin"`},
 		{"facts", "expression: facts.hasQuorum && facts.spareVoters > 0 && !facts.operations.exists(o, o.startsWith('Etcd'))", ""},
 		{"live", lists + "expression: live.one == null || live.a.all(e, e.spec.replicas < live.one.spec.retention)", ""},
 		{"boolean-field", "expression: self.spec.deletionProtection", ""},
@@ -149,6 +158,7 @@ func TestOwnRules(t *testing.T) {
 		{"failed variable", "{variables: [{name: backup, expression: facts.lastVerifiedBackup}], expression: variables.backup < now}",
 			errors.New("timeout"), "error [variables.backup: " + unreadable + "] [] []"},
 		{"broken variable", "variables: [{name: a, expression: '1 +'}]", nil, "error [the AdmissionRule does not compile"},
+		{"stored with a misspelt zone", "expression: self.spec.replicas == 3 || now.getHours('Berlin') < 17", nil, "allow [] [] []"},
 		{"broken", "expression: '1 +'", nil, "error [the AdmissionRule does not compile"},
 		{"broken elsewhere", "{expression: '1 +', namespaceSelector: {matchLabels: {environment: test}}}", nil, "allow [] [] []"},
 	} {
@@ -262,5 +272,22 @@ func TestFactsOfAnExternalCluster(t *testing.T) {
 		if refused != wantRefusal || refused && !strings.Contains(f.Message, "does not report the health") {
 			t.Errorf("%s: got %+v", expression, f)
 		}
+	}
+}
+
+func TestNowHasNoZoneOfItsOwn(t *testing.T) {
+	request := scaleIn(t, &fakeCluster{})
+	request.Now = request.Now.In(time.FixedZone("laptop", 3600))
+	rules := cel.OwnRules{cel.CompileOwnRule(admissionRule(t, "r", "expression: string(now) == '2030-01-01T12:00:00Z'"))}
+	if v := rules.Judge(t.Context(), request); v.Outcome != cel.Allow {
+		t.Errorf("got the verdict %+v, want now to be in UTC", v)
+	}
+}
+
+// The image has no database of time zones, and a test cannot hide that of its machine from package time.
+func TestTimeZonesAreEmbedded(t *testing.T) {
+	imported, err := build.ImportDir(".", 0)
+	if err != nil || !slices.Contains(imported.Imports, "time/tzdata") {
+		t.Errorf("package cel does not import time/tzdata (error: %v)", err)
 	}
 }

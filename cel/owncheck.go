@@ -85,7 +85,7 @@ func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []RuleProblem {
 	if _, err := compileGateRule(r); err != nil {
 		return []RuleProblem{{Field: "spec", Message: err.Error()}}
 	}
-	return nil
+	return r.zoneProblems()
 }
 
 // maxOwnID keeps the name usable as a label value.

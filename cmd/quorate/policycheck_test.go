@@ -219,6 +219,24 @@ func TestRequestingUser(t *testing.T) {
 	})
 }
 
+func TestTimeOfTheRequests(t *testing.T) {
+	const rule = `apiVersion: quorate.dev/v1alpha1
+kind: AdmissionRule
+metadata: {name: no-fridays}
+spec: {resource: etcds, expression: "now.getDayOfWeek('Europe/Berlin') != 5", message: Not on a Friday.}
+`
+	const etcd = "{apiVersion: quorate.dev/v1alpha1, kind: Etcd, metadata: {name: orders}, spec: {replicas: 3}}"
+	const command = "check --rules rule.yaml in.yaml --now "
+	files := policyFiles{"rule.yaml": rule, "in.yaml": etcd}
+	misspelt := policyFiles{"rule.yaml": with(rule, "Berlin", "Berlim"), "in.yaml": etcd}
+	runPolicyCommands(t, []policyRun{
+		{"Thursday in Berlin", files, command + "2030-01-03T22:30:00Z", 0, "1 passed"},
+		{"Friday in Berlin", files, command + "2030-01-03T23:30:00Z", 1, "Not on a Friday."},
+		{"no offset", files, command + "2030-01-03T23:30:00", 2, "is not a time with an offset"},
+		{"a misspelt zone", misspelt, command + "2030-01-03T22:30:00Z", 1, `unknown time zone "Europe/Berlim"`},
+	})
+}
+
 func TestWrongTypesNameTheField(t *testing.T) {
 	pod := func(container string) policyFiles {
 		return input("apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec:\n  containers:\n  - name: a\n    " + container)

@@ -42,7 +42,7 @@ Exit codes: 0 nothing was refused, 1 a manifest was refused, a file is invalid o
 type checkFlags struct {
 	suite.CheckOptions
 	old, namespaceLabels, groups []string
-	user, output                 string
+	user, now, output            string
 	verbose                      bool
 }
 
@@ -86,6 +86,7 @@ func newCheckCommand() *cobra.Command {
 	flags.StringArrayVar(&f.namespaceLabels, "namespace-labels", nil, `labels of each namespace that has no manifest, as KEY=VALUE,...; "" for none`)
 	flags.StringVar(&f.user, "as", "", "name of the requesting user")
 	flags.StringArrayVar(&f.groups, "as-group", nil, "group of the requesting user; can be repeated")
+	flags.StringVar(&f.now, "now", "", "time of the requests, such as 2030-01-07T10:00:00+01:00; defaults to the current time")
 	flags.BoolVar(&f.AllowDuplicateKeys, "allow-duplicate-keys", false, "use the last value of a repeated key in a manifest, and warn")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also list the manifests that passed")
 	cli.AddOutputFlag(cmd, &f.output, suite.Formats)
@@ -94,7 +95,11 @@ func newCheckCommand() *cobra.Command {
 
 // complete fills in the options, and returns the files to check.
 func (f *checkFlags) complete(stdin io.Reader, paths []string) (inputs []suite.Input, err error) {
-	f.Now = time.Now()
+	if f.now == "" {
+		f.Now = time.Now()
+	} else if f.Now, err = time.Parse(time.RFC3339, f.now); err != nil {
+		return nil, fmt.Errorf("--now: %q is not a time with an offset, such as 2030-01-07T10:00:00+01:00", f.now)
+	}
 	for i, path := range f.Rules {
 		f.Rules[i] = filepath.ToSlash(filepath.Clean(path))
 	}

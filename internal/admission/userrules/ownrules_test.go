@@ -61,6 +61,7 @@ func TestReadyCondition(t *testing.T) {
 		{"an older generation", "true", map[string]int64{"a": 2, "b": 1}, []corev1.Pod{a, b}, nil, "Loading"},
 		{"only a deleted pod", "true", map[string]int64{"deleted": 2}, []corev1.Pod{starting}, nil, "Loading"},
 		{"no webhook configuration", "true", map[string]int64{"a": 2}, []corev1.Pod{a}, errors.New("not found"), "NotRouted"},
+		{"a misspelt time zone", "now.getHours('Europe/Berlim') < 17", map[string]int64{"laptop": 2}, nil, nil, "Invalid"},
 		{"broken", "1 +", nil, nil, nil, "Invalid"},
 	} {
 		e := newEntry("etcds", tt.expression)
