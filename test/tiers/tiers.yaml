@@ -50,7 +50,7 @@ packages:
       TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
       TestRandomCommands: 12
       TestRandomCommandsWithoutProtection: 5
-      TestRandomSimultaneousDisruptions: 15
+      TestRandomSimultaneousDisruptions: 25
       TestHelmInstallsTheSame: 5
       TestManualOfControlPlanes: 9
       TestManualOfMovingASingleMember: 5

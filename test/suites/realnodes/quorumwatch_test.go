@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -90,6 +91,14 @@ func (o *etcdObjects) voters(without ...v1alpha1.RemovalState) (names []string) 
 		})
 		if !isRemoved && (m.Role == v1alpha1.RoleVoter || o.isAvailable(m.Name)) {
 			names = append(names, m.Name)
+		}
+	}
+	// The status may not even list a member that has just joined. A pod above spec.replicas may be that of a removed member.
+	for ordinal := range ptr.Deref(o.etcd.Spec.Replicas, 0) {
+		name := fmt.Sprintf("%s-%d", o.etcd.Name, ordinal)
+		isListed := slices.ContainsFunc(o.etcd.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == name })
+		if !isListed && o.isAvailable(name) {
+			names = append(names, name)
 		}
 	}
 	return names
