@@ -45,7 +45,7 @@ func TestRuleChecker(t *testing.T) {
 		{"zones", "expression: now.getDayOfWeek('Europe/Berlin') + now.getHours('-08:00') + now.getDate('UTC') + now.getMonth() > 0", ""},
 		{"misspelt-zone", "expression: true || now.getHours('Europe/Berlim') < 17",
 			`spec.expression: line 1, column 22: unknown time zone "Europe/Berlim"`},
-		{"zone-of-the-machine", "expression: now.getHours('Local') < 17", `spec.expression: line 1, column 14: unknown time zone "Local"`},
+		{"zone-of-the-machine", "expression: now.getHours('Local') < 17", ""},
 		{"zone-of-some-machines", "expression: now.getHours('posix/UTC') < 17", "spec.expression: line 1, column 14: unknown time zone"},
 		{"bad-offset", "expression: now.getHours('+01:75') < 17", "spec.expression: line 1, column 14: unknown time zone"},
 		{"zone-in-variable", "variables: [{name: zone, expression: \"'Berlin'\"}]\nexpression: now.getHours(variables.zone) < 17",

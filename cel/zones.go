@@ -20,17 +20,17 @@ var zonedFunctions = []string{
 
 var (
 	zoneOffset = regexp.MustCompile(`^[+-]?\d+:[0-5]?\d$`)
-	// zoneName leaves out what only some machines can load: another case of a name, and files such as posix/UTC and localtime.
+	// zoneName leaves out what only some machines can load: a name in lower case, and files such as posix/UTC and localtime.
 	zoneName = regexp.MustCompile(`^[A-Z][^/]*(/[A-Z][^/]*)*$`)
 )
 
-// isZone reports whether a time zone means the same on every machine. CEL takes the empty string for UTC.
+// isZone reports whether the webhook can load a time zone. CEL takes the empty string for UTC, and Local is UTC in the image.
 func isZone(zone string) bool {
 	if zone == "" || strings.Contains(zone, ":") {
 		return zone == "" || zoneOffset.MatchString(zone)
 	}
 	_, err := time.LoadLocation(zone)
-	return err == nil && zone != "Local" && zoneName.MatchString(zone)
+	return err == nil && zoneName.MatchString(zone)
 }
 
 // zoneProblems finds the unknown time zones that an AdmissionRule writes out, in a call or in a variable that is passed to one.
