@@ -18,10 +18,10 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -36,12 +36,17 @@ type etcdObjects struct {
 	pvcs map[string]*corev1.PersistentVolumeClaim
 	// disrupted has each member from the deletion of its pod or PVC until it is available again.
 	disrupted map[string]bool
+	// joined has the PVC with which each member has last been available. Only a voter gets ready, and the status may not show that yet.
+	joined map[string]types.UID
+	// removed has the PVC of each member whose removal the status has recorded, by the member's ID.
+	removed map[v1alpha1.HexID]types.UID
 }
 
 func newEtcdObjects() *etcdObjects {
 	return &etcdObjects{
 		etcd: &v1alpha1.Etcd{}, pdb: &policyv1.PodDisruptionBudget{},
 		pods: map[string]*corev1.Pod{}, pvcs: map[string]*corev1.PersistentVolumeClaim{}, disrupted: map[string]bool{},
+		joined: map[string]types.UID{}, removed: map[v1alpha1.HexID]types.UID{},
 	}
 }
 
@@ -58,6 +63,9 @@ func (o *etcdObjects) apply(c change) {
 	switch object := c.object.(type) {
 	case *v1alpha1.Etcd:
 		o.etcd = object
+		for _, r := range object.Status.RemovedMembers {
+			o.removed[r.ID] = cmp.Or(o.removed[r.ID], o.joined[r.Name])
+		}
 		return
 	case *policyv1.PodDisruptionBudget:
 		o.pdb = object
@@ -75,6 +83,7 @@ func (o *etcdObjects) apply(c change) {
 		o.disrupted[name] = true
 	} else if o.isAvailable(name) {
 		delete(o.disrupted, name)
+		o.joined[name] = o.pvcs[name].UID
 	}
 }
 
@@ -83,21 +92,19 @@ func (o *etcdObjects) isAvailable(member string) bool {
 	return pod != nil && pod.DeletionTimestamp == nil && podReady(pod) && pvc != nil && pvc.DeletionTimestamp == nil
 }
 
-// voters leaves out the members whose removal has one of the states. The status may not show a promotion yet, but only a voter gets ready.
+// voters leaves out the members whose removal has one of the states.
 func (o *etcdObjects) voters(without ...v1alpha1.RemovalState) (names []string) {
 	for _, m := range o.etcd.Status.Members {
 		isRemoved := slices.ContainsFunc(o.etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool {
 			return r.ID == m.ID && slices.Contains(without, r.State)
 		})
-		if !isRemoved && (m.Role == v1alpha1.RoleVoter || o.isAvailable(m.Name)) {
+		if !isRemoved && m.Role == v1alpha1.RoleVoter {
 			names = append(names, m.Name)
 		}
 	}
-	// The status may not even list a member that has just joined. A pod above spec.replicas may be that of a removed member.
-	for ordinal := range ptr.Deref(o.etcd.Spec.Replicas, 0) {
-		name := fmt.Sprintf("%s-%d", o.etcd.Name, ordinal)
-		isListed := slices.ContainsFunc(o.etcd.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == name })
-		if !isListed && o.isAvailable(name) {
+	removedPVCs := slices.Collect(maps.Values(o.removed))
+	for _, name := range slices.Sorted(maps.Keys(o.joined)) {
+		if !slices.Contains(names, name) && !slices.Contains(removedPVCs, o.joined[name]) {
 			names = append(names, name)
 		}
 	}
