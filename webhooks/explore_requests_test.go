@@ -191,7 +191,7 @@ func (x *explorer) planOf(d disruption, k knowledge) *plan {
 		object := map[requestKind]client.Object{deletePod: readyPod(d.member), deletePVC: memberPVC(d.member, false)}[d.kind]
 		g := x.newGate(r)
 		if x.hasLeaseFailed && d.member == 0 {
-			g.reservations.LeaseFailedAt.Store(&noon)
+			g.reservations.LeaseFailedAt.Store(client.ObjectKey{Namespace: object.GetNamespace(), Name: "orders"}, noon)
 		}
 		r.plan.isAdmitted = askToDelete(x.t.Context(), x.t, g, Path, object, false).Allowed
 	case evictPod:

@@ -124,7 +124,7 @@ func (m liveMembers) reservationFor(r *cel.Request) (_ reservation.Entry, isNeed
 	return wanted, i >= 0 && isMember && isCountedOn(sent) && isCountedOn(m.objects[i]) && m.canSpareVoters()
 }
 
-// isCountedOn reports whether the verdict on another request could rely on a pod or a PVC.
+// isCountedOn reports whether the rules' verdict on another request could rely on a pod or a PVC.
 func isCountedOn(object *unstructured.Unstructured) bool {
 	if object.GetDeletionTimestamp() != nil {
 		return false

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -34,8 +33,9 @@ type Book struct {
 		client.Writer
 		client.StatusClient
 	}
-	// LeaseFailedAt is when an update of a Lease last failed. See Reserve.
-	LeaseFailedAt atomic.Pointer[time.Time]
+	// LeaseFailedAt has the time.Time at which an update of an Etcd's Lease last failed, by the Etcd's types.NamespacedName.
+	// Reserve needs it, so a Book has to be kept between reservations.
+	LeaseFailedAt sync.Map
 }
 
 // labelsOf returns the labels of an Etcd's objects.
@@ -89,9 +89,9 @@ func (b *Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wante
 			return failure("create Lease "+r.lease.Name, err)
 		}
 	}
-	failedAt := b.LeaseFailedAt.Load()
-	if failedAt != nil && isWithin(unusedWindow, *failedAt, now) {
-		if err := b.writeLease(ctx, r, entries, now); err != nil {
+	key := types.NamespacedName{Namespace: etcd.GetNamespace(), Name: etcd.GetName()}
+	if failedAt, hasFailed := b.LeaseFailedAt.Load(key); hasFailed && isWithin(unusedWindow, failedAt.(time.Time), now) {
+		if err := b.writeLease(ctx, key, r, entries, now); err != nil {
 			return err
 		}
 		return b.writePDB(ctx, r, entry)
@@ -99,7 +99,7 @@ func (b *Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wante
 	if err := b.writePDB(ctx, r, entry); err != nil {
 		return err
 	}
-	return b.writeLease(ctx, r, entries, now)
+	return b.writeLease(ctx, key, r, entries, now)
 }
 
 func (b *Book) writePDB(ctx context.Context, r *Record, entry Entry) error {
@@ -110,7 +110,7 @@ func (b *Book) writePDB(ctx context.Context, r *Record, entry Entry) error {
 	return failure(action, b.Writer.Status().Update(ctx, r.pdb))
 }
 
-func (b *Book) writeLease(ctx context.Context, r *Record, entries []Entry, now time.Time) error {
+func (b *Book) writeLease(ctx context.Context, etcd types.NamespacedName, r *Record, entries []Entry, now time.Time) error {
 	if slices.Equal(entries, r.entries) {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (b *Book) writeLease(ctx context.Context, r *Record, entries []Entry, now t
 		err = b.Writer.Update(ctx, r.lease)
 	}
 	if err = failure(action, err); err != nil && !errors.Is(err, ErrConflict) {
-		b.LeaseFailedAt.Store(&now)
+		b.LeaseFailedAt.Store(etcd, now)
 	}
 	return err
 }

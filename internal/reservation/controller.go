@@ -102,14 +102,14 @@ func (s Stop) isSafe(members []guard.Member) bool {
 	return safe
 }
 
-// newPodFor is how long an unready pod may be the successor of one that the member list has as healthy, or may still be connecting.
-const newPodFor = 5 * time.Minute
+// startingFor is how long etcd may be the successor of a process that the member list has as healthy, or may still be connecting.
+const startingFor = 5 * time.Minute
 
 // isServing accepts the pod of a healthy member that a sidecar or a failing agent keeps unready. The update that heals it must not wait.
 func isServing(pod *corev1.Pod, now time.Time) bool {
-	isAgentReady := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
-		return c.Name == "guard" && c.Ready
+	runsEtcd := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		hasRunForLong := c.Name == "etcd" && c.State.Running != nil && !isWithin(startingFor, c.State.Running.StartedAt.Time, now)
+		return hasRunForLong || c.Name == "guard" && c.Ready
 	})
-	isNew := isWithin(newPodFor, pod.CreationTimestamp.Time, now)
-	return pod.DeletionTimestamp.IsZero() && (conditions.IsPodReady(pod) || isAgentReady || !isNew)
+	return pod.DeletionTimestamp.IsZero() && (conditions.IsPodReady(pod) || runsEtcd)
 }

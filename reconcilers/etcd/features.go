@@ -85,6 +85,7 @@ type memory struct {
 	recovery    recovery.Memory
 	room        room.Memory
 	oversized   oversizedMemory
+	book        reservation.Book
 }
 
 // memoryOf starts afresh for a recreated Etcd, whose deletion no reconcile may have seen.
@@ -112,7 +113,8 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	applier := &apply.Applier{State: s, Memory: m.apply, Client: r.Client, Live: r.Live, Defragmenting: func() *guard.Member { return m.maintenance.Defragmenting }}
 	var reservations *reservation.Book
 	if r.ReserveDisruptions {
-		reservations = &reservation.Book{Live: r.Live, Writer: r.Client}
+		reservations = &m.book
+		reservations.Live, reservations.Writer = r.Live, r.Client
 	}
 	actor := act.New(s, out, &m.act, act.Clients{
 		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate, Successors: &successor.Checker{State: s, Client: r.Client, Live: r.Live},

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -45,6 +46,8 @@ type apiStore struct {
 	quotaErr error
 	// stopErr is the answer to the deletion or the eviction of a pod.
 	stopErr error
+	// leaseErr is the answer to the update of a Lease.
+	leaseErr error
 	// podErr is the answer to the creation of a pod.
 	podErr error
 	// forbiddenForVolumes is the verb, get or patch, that is refused for PersistentVolumes.
@@ -209,6 +212,9 @@ func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.Cr
 
 // Update is for the Lease with the reservations.
 func (s *apiStore) Update(_ context.Context, o client.Object, _ ...client.UpdateOption) error {
+	if _, isLease := o.(*coordinationv1.Lease); isLease && s.leaseErr != nil {
+		return s.leaseErr
+	}
 	have, err := s.current(o)
 	if err == nil {
 		have.SetAnnotations(o.GetAnnotations())

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -119,16 +120,40 @@ func TestRefusedRestartRenewsNoReservation(t *testing.T) {
 	l.wantNewVolumes()
 }
 
-func TestStopWaitsOnlyForANewUnreadyPod(t *testing.T) {
+func TestFailingLeaseDoesNotKeepDrainsHeld(t *testing.T) {
+	l := settledLife(t, 5)
+	l.apiStore.leaseErr = errors.New("refused by a policy")
+	l.mustChange(newGate(t), edits.Replicas(3))
+	for range 10 {
+		l.passFor(reservation.Lifetime / 4)
+	}
+	if open := l.reservations(); len(open) > 0 || len(l.members()) != 5 {
+		t.Errorf("got the reservations %v and %d members, want none and 5", open, len(l.members()))
+	}
+}
+
+func TestStopCountsOnAnUnreadyPodOnlyIfItsEtcdHasRunForLong(t *testing.T) {
 	l := settledLife(t, 3)
-	pod := l.pod(2)
-	pod.Status.Conditions, pod.Status.ContainerStatuses = nil, nil
+	pod, now := l.pod(2), l.clock.Now().Add(24*time.Hour)
+	runningFor := func(age time.Duration) corev1.ContainerState {
+		return corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(now.Add(-age))}}
+	}
 	stop := reservation.Stop{Etcd: l.etcd(), Members: l.members(), Member: l.seat(0).ID, Action: reservation.Restart}
 	stop.Pods = map[uint64]string{l.seat(0).ID: "main-0", l.seat(1).ID: "main-1", l.seat(2).ID: "main-2"}
 	book, _, _ := l.record()
-	for age, want := range map[time.Duration]string{time.Second: "Pod main-2 is stopping or not ready.", time.Hour: ""} {
-		if got, err := book.ReserveStop(t.Context(), stop, pod.CreationTimestamp.Add(age)); got != want || err != nil {
-			t.Errorf("with a pod of %s, got the obstacle %q and the error %v, want %q", age, got, err, want)
+	const notReady = "Pod main-2 is stopping or not ready."
+	for _, tt := range []struct {
+		name string
+		etcd corev1.ContainerState
+		want string
+	}{
+		{"has crashed", corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 2}}, notReady},
+		{"has just started", runningFor(time.Second), notReady},
+		{"has run for long", runningFor(time.Hour), ""},
+	} {
+		pod.Status.Conditions, pod.Status.ContainerStatuses = nil, []corev1.ContainerStatus{{Name: "etcd", State: tt.etcd}}
+		if got, err := book.ReserveStop(t.Context(), stop, now); got != tt.want || err != nil {
+			t.Errorf("if etcd %s, got the obstacle %q and the error %v, want %q", tt.name, got, err, tt.want)
 		}
 	}
 }
@@ -172,5 +197,11 @@ func TestPDBPaysForADeletedPVCOnce(t *testing.T) {
 	}
 	if l.passFor(75 * time.Second); minAvailable() != 4 {
 		t.Errorf("the PDB keeps %d pods shortly before the reservation expires, want 4", minAvailable())
+	}
+	l.mustDelete(l.pod(0))
+	l.kubernetes() // The pod and the PVC go before the next reconcile.
+	l.kubernetes()
+	if l.passFor(time.Minute); minAvailable() != 3 {
+		t.Errorf("the PDB keeps %d pods after the PVC has gone, want 3", minAvailable())
 	}
 }

@@ -37,6 +37,11 @@ variables:
       || live.etcd.status.?foreignMembers.orValue([]).exists(f, f.id == m.id))
 - name: listedPodNames
   expression: variables.listedVoters.filter(m, !(m in variables.foreignVoters)).map(m, m.name)
+# Members go on joining after a scale-out was taken back, until the manager has seen that.
+- name: listsEveryVoter
+  expression: |
+    variables.listedPodNames.size() >= live.etcd.spec.replicas
+    && live.etcd.status.?scaleOperation.?type != optional.of('ScalingOut')
 - name: readyPods
   expression: live.pods.filter(p, p.status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True'))
 # Only a voter's pod becomes ready. A running pod that is being deleted may have been ready.
@@ -59,7 +64,7 @@ variables:
 expression: |
   !variables.hasClusterToProtect
   || !variables.isInUse
-  || variables.listedPodNames.size() >= live.etcd.spec.replicas
+  || variables.listsEveryVoter
   || variables.newPodNames == []
   || !(variables.thisPodName in variables.listedPodNames + variables.newPodNames)
   || variables.available > (variables.listedVoters.size() + variables.newPodNames.size()) / 2

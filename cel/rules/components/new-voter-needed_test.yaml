@@ -81,6 +81,14 @@ cases:
   expect: {verdict: deny, rule: member-needed}
 - {<<: *new-pod, name: a replaced member of four, live: {etcd: {spec: {replicas: 4}}, pods: *one-down}, expect: deny}
 - {<<: *new-pod, name: a member that a scale-in has removed, live: {etcd: {spec: {replicas: 3}}, pods: *one-down}, expect: allow}
+- name: the new voter of a scale-out that was taken back
+  <<: *new-pod
+  live: {etcd: {spec: {replicas: 3}, status: {scaleOperation: {type: ScalingOut, from: 3, to: 5}}}, pods: *one-down}
+  expect: deny
+- name: a member that a running scale-in has removed
+  <<: *new-pod
+  live: {etcd: {spec: {replicas: 3}, status: {scaleOperation: {type: ScalingIn, from: 5, to: 3}}}, pods: *one-down}
+  expect: allow
 - name: a surplus pod beside more voters than the spec wants
   <<: *new-pod
   live: {etcd: {spec: {replicas: 3}, status: {members: [*m0, *m1, *m2, {<<: *m2, id: a4, name: orders-4}]}}, pods: *one-down}

@@ -122,6 +122,15 @@ func TestMigrationSourceGetsRemediesUntilItsMembersLeave(t *testing.T) {
 	}
 }
 
+// The downgrade's restarts wait for the replacement, and no member can join during a downgrade.
+func TestTerminatingPVCAsksToCancelADowngrade(t *testing.T) {
+	s := migrationSource()
+	s.View.Members, s.Etcd.Status.Downgrade = s.View.Members[:3], "3.5"
+	if got := TerminatingPVCs(s); !strings.Contains(got, "Cancel the downgrade") {
+		t.Errorf("got %q, want the advice to cancel the downgrade", got)
+	}
+}
+
 // A source replaces no member, so the command would only cost the shared cluster a voter.
 func TestReplacementIsNotAdvisedToAMigrationSource(t *testing.T) {
 	const command = "pvc/data-main-0 pod/main-0"

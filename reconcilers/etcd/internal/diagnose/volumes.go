@@ -49,6 +49,8 @@ func TerminatingPVCs(s *state.Observed) string {
 		next = fmt.Sprintf("To have these members replaced before the Etcd hibernates, set spec.replicas back to %d.", s.Recorded().Size())
 	case s.IsMigrationSource():
 		next = sourceReplacesNoMember
+	case s.Etcd.Status.Downgrade != "":
+		next = "No member can join during a downgrade. Cancel the downgrade by setting the newer version again, and Quorate replaces them."
 	case guard.CountOf(s.View.Members).Voters == 1 && !s.IsScalingOut():
 		next = "The only member cannot be replaced. Add members, and Quorate replaces it: " +
 			shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, "--replicas=3")

@@ -15,11 +15,13 @@ import (
 func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	s, found := r.State, r.State.Etcd.Status.Repair
 	isOrWasShared := len(s.ForeignMembers())+len(s.Etcd.Status.ForeignMembers) > 0
-	if desired.WantsPDB(s) && (isOrWasShared || found.DataDisputed || !found.LastMismatch.IsZero() || len(s.TerminatingVoters()) > 0) {
+	r.Memory.hadTerminatingPVC = r.Memory.hadTerminatingPVC || len(s.TerminatingVoters()) > 0
+	if desired.WantsPDB(s) && (isOrWasShared || found.DataDisputed || !found.LastMismatch.IsZero() || r.Memory.hadTerminatingPVC) {
 		if err := r.syncPDB(ctx); err != nil {
 			return r.Out.Tolerate(err)
 		}
 	}
+	r.Memory.hadTerminatingPVC = len(s.TerminatingVoters()) > 0
 	override := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")
 	switch hasBudget := desired.WantsPDB(s) && s.Replicas() > 0; {
 	case hasBudget && found.DataDisputed:

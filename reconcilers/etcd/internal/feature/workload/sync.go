@@ -35,7 +35,11 @@ type Canary interface {
 }
 
 // Memory records that the Etcd is known to own no NetworkPolicy.
-type Memory struct{ hasNoNetworkPolicy bool }
+type Memory struct {
+	hasNoNetworkPolicy bool
+	// hadTerminatingPVC makes HoldDrains lower the PDB that it has raised.
+	hadTerminatingPVC bool
+}
 
 // Reconciler has the workload steps for one reconcile.
 type Reconciler struct {
