@@ -65,7 +65,8 @@ func TestErrorsInVariablesHaveTheirPosition(t *testing.T) {
 		t.Errorf("the report lacks %q:\n%s", want, got)
 	}
 	rule := edited(t, "paint-approved.yaml", "\nexpression:", "\nvariables:\n- name: a\n  expression: variables.b\nexpression:")
-	line := strings.Count(rule[:strings.Index(rule, "variables.b")], "\n") + 1
+	before, _, _ := strings.Cut(rule, "variables.b")
+	line := strings.Count(before, "\n") + 1
 	problems := runSample(t, map[string]string{"paint-approved.yaml": rule}, Options{}).Problems
 	if len(problems) != 1 || problems[0].At.Line != line || !strings.Contains(problems[0].Message, "variables.b is not defined") {
 		t.Errorf("got the problems %+v, want one about variables.b in line %d", problems, line)
