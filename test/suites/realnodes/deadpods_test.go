@@ -31,6 +31,7 @@ func TestDeadPodsThatSayReadyCanBeDeleted(t *testing.T) {
 	powerOffUnnoticed(t, e, 1, 2)
 	awaitNoQuorum(t, e)
 	deleteDeadPods(t, e)
+	must(t, awaitCalm(within(t, limit), e))
 	must(t, w.Check(within(t, time.Minute)))
 }
 
@@ -60,7 +61,7 @@ func TestDeadPodsCanBeDeletedBesideANewPod(t *testing.T) {
 	e := ownEtcd(t, "three-dead")
 	w := writeSome(t, e)
 	old := member(t, e, 0).UID
-	powerOffUnnoticed(t, e, 0, 1, 2)
+	bringBack := powerOffUnnoticed(t, e, 0, 1, 2)
 	awaitNoQuorum(t, e)
 	deleteOnceAdmitted(t, e, "main-0 --force")
 	must(t, cluster.UntilStable(within(t, limit), "a new running pod main-0", func(context.Context) error {
@@ -72,6 +73,8 @@ func TestDeadPodsCanBeDeletedBesideANewPod(t *testing.T) {
 		return errNotYet
 	}))
 	deleteDeadPods(t, e)
+	bringBack() // The other two nodes cannot run three members.
+	must(t, awaitCalm(within(t, limit), e))
 	must(t, w.Check(within(t, time.Minute)))
 }
 
@@ -88,14 +91,18 @@ func freeNodesOf(t *testing.T, e realnode.Etcd, ordinals ...int) (nodes []string
 }
 
 // powerOffUnnoticed turns off some members' nodes and keeps renewing their Leases, so that their pods still say Ready.
-func powerOffUnnoticed(t *testing.T, e realnode.Etcd, ordinals ...int) {
+func powerOffUnnoticed(t *testing.T, e realnode.Etcd, ordinals ...int) (bringBack func()) {
 	t.Helper()
 	nodes := freeNodesOf(t, e, ordinals...)
 	c, err := kubernetes.NewForConfig(shared.Config)
 	must(t, err)
 	stop := cluster.RenewNodeLeases(context.WithoutCancel(t.Context()), c, nodes...)
 	t.Cleanup(func() { must(t, stop()) })
-	cutPower(t, nodes...)
+	powerOn := cutPower(t, nodes...)
+	return func() {
+		powerOn()
+		admitted(t, e, "uncordon "+strings.Join(nodes, " "))
+	}
 }
 
 func awaitNoQuorum(t *testing.T, e realnode.Etcd) {
@@ -109,7 +116,7 @@ func awaitNoQuorum(t *testing.T, e realnode.Etcd) {
 	}))
 }
 
-// deleteDeadPods deletes main-1 and main-2, and waits for the Etcd to recover. Both pods stay Terminating at first, because
+// deleteDeadPods deletes main-1 and main-2. Both pods stay Terminating at first, because
 // a new pod for main-1 would bring the quorum back, and make the second deletion an ordinary one.
 func deleteDeadPods(t *testing.T, e realnode.Etcd) {
 	t.Helper()
@@ -129,7 +136,6 @@ func deleteDeadPods(t *testing.T, e realnode.Etcd) {
 		}
 	}
 	admitted(t, e, "delete pod main-1 main-2 --force")
-	must(t, awaitCalm(within(t, limit), e))
 }
 
 // deleteOnceAdmitted takes a pod's name and further flags of kubectl delete.
