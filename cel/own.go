@@ -77,8 +77,8 @@ type CompiledRule struct {
 	Rule *Rule
 	// Err is set if the rule does not compile. Each request that it applies to then ends in that error.
 	Err error
-	// Flaws are mistakes that do not keep the rule from compiling. Only the requests that reach one end in an error.
-	Flaws []RuleProblem
+	// Flaw is the first mistake that does not keep the rule from compiling, or nil. Only the requests that reach it end in an error.
+	Flaw *RuleProblem
 
 	gate *gateRule
 }
@@ -87,7 +87,9 @@ type CompiledRule struct {
 // in effect after an upgrade has changed the schema or the cost estimates.
 func CompileOwnRule(a *v1alpha1.AdmissionRule) *CompiledRule {
 	c := &CompiledRule{Rule: OwnRule(a)}
-	c.Flaws = c.Rule.zoneProblems()
+	if problems := c.Rule.zoneProblems(); len(problems) > 0 {
+		c.Flaw = &problems[0]
+	}
 	if c.gate, c.Err = compileGateRule(c.Rule); c.Err != nil {
 		// The selector still limits the effect of a broken rule, unless it is broken itself.
 		limits := *c.Rule

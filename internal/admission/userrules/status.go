@@ -71,8 +71,8 @@ func readyCondition(e entry, pods []corev1.Pod, routing error) metav1.Condition 
 	switch {
 	case e.compiled.Err != nil:
 		c.Reason, c.Message = "Invalid", conditions.Cut(fmt.Sprintf("The rule does not compile. Correct it or delete it: %v", e.compiled.Err), maxMessage)
-	case len(e.compiled.Flaws) > 0:
-		flaw := e.compiled.Flaws[0]
+	case e.compiled.Flaw != nil:
+		flaw := e.compiled.Flaw
 		message := fmt.Sprintf("The rule fails for some requests. Correct it or delete it: %s: %s", flaw.Field, flaw.Detail())
 		c.Reason, c.Message = "Invalid", conditions.Cut(message, maxMessage)
 	case routing != nil:
