@@ -79,7 +79,7 @@ func (b *bench) compareWithEviction(ctx context.Context, rounds int, rows *measu
 	return nil
 }
 
-// sampleBothSides draws the order anew for each pair, so that neither side always gets what the other leaves behind.
+// sampleBothSides randomizes the order of each deletion and eviction, so that the previous request biases neither measurement.
 func (b *bench) sampleBothSides(ctx context.Context, e etcd) (map[disrupt.Action][]float64, error) {
 	sides, millis := []disrupt.Action{disrupt.DeletePod, disrupt.Evict}, map[disrupt.Action][]float64{}
 	for range samples {

@@ -34,8 +34,9 @@ type Canary interface {
 	Announce(applied *appsv1.StatefulSet)
 }
 
-// Memory records that the Etcd is known to own no NetworkPolicy.
+// Memory is what the workload steps keep between reconciles.
 type Memory struct {
+	// hasNoNetworkPolicy records that the Etcd is known to own no NetworkPolicy.
 	hasNoNetworkPolicy bool
 	// hadTerminatingPVC makes HoldDrains lower the PDB that it has raised.
 	hadTerminatingPVC bool
