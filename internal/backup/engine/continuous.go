@@ -189,7 +189,7 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 	continues := c.settings.Continuous != nil || c.status.Safety.Base != ""
 	tail, hasTail := x.Newest(cluster.Source)
 	if hasTail && continues && (was == nil || was.Reason != v1alpha1.ReasonRecordingHeld) {
-		config.Tail, config.TailBase = &tail.Segment, tail.Base
+		config.Tail, config.TailBases = &tail.Segment, tail.Bases
 	}
 	r.running.Lock()
 	defer r.running.Unlock()
@@ -273,13 +273,15 @@ func (c *continuous) list(ctx context.Context, seen recorder.State, complete boo
 		s.ranges = c.contents.catalog.WithoutSafetyRanges(s.ranges, l.Segments, c.saved)
 	}
 	s.ranges = append([]changes.Range(nil), s.ranges[:min(len(s.ranges), 2*maxRanges)]...)
-	if tail, ok := x.Newest(seen.Source); ok && tail.Base != nil && !tail.Until.Before(seen.SegmentEnd) {
+	tail, hasTail := x.Newest(seen.Source)
+	hasTail = hasTail && !tail.Until.Before(seen.SegmentEnd)
+	if running := r.current(); hasTail && running != nil {
+		running.SetBases(tail)
+	}
+	if hasTail && tail.Base != nil {
 		s.base, s.replay, s.replaySegments = new(*tail.Base), tail.Bytes, tail.Segments
 		s.isGrowing = len(s.ranges) > 0 && s.ranges[0].ToRevision == tail.Last && !s.ranges[0].To.Before(tail.Until)
 		s.returnsAt = c.timelines.ReturnsAt(tail.Timeline())
-		if running := r.current(); running != nil {
-			running.SetBase(*tail.Base, tail.Segment)
-		}
 	}
 	c.cutoff = c.contents.catalog.Cutoff(c.settings.Policy, now)
 	c.retention = c.contents.catalog.PlanExpiry(x, c.settings.Policy, now)

@@ -79,6 +79,8 @@ type node struct {
 	position int
 	// until is Until, or later if the cluster is known to have been idle.
 	until time.Time
+	// reached is the Until of the segment that has brought Last. That is an earlier one if this one is idle.
+	reached time.Time
 	// snapshots is set in a root. It has the eligible ones of its source, from the root's first base on.
 	snapshots []*candidate
 }
@@ -136,9 +138,12 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 func (x *Index) linkChains() {
 	bySum := make(map[string]*node, len(x.nodes))
 	for i, n := range x.nodes {
-		n.position, n.root = i, n
+		n.position, n.root, n.reached = i, n, n.Until
 		if p := bySum[n.previous]; p != nil && p.source == n.source && p.Last == n.After && !p.Until.After(n.From) {
 			n.parent, n.root = p, p.root
+			if n.Last == p.Last {
+				n.reached = p.reached
+			}
 		}
 		bySum[n.sum[:linkLength]] = n
 	}
@@ -210,17 +215,17 @@ func (x *Index) only(keeps func(*timeline.Timeline) bool) *Index {
 	return &kept
 }
 
-// isBase reports whether the segment's chain has every revision after a snapshot's.
-func (n *node) isBase(s *candidate) bool {
-	if s.revision < n.chain.After || !s.eligible || s.source != n.source {
-		return false
-	}
-	return n.chain.MayFollow(s.Meta, s.timeline) && n.chain.HasBase(s.Meta)
+// mayFollow reports whether a snapshot is of the segment's cluster, and may be chosen.
+func (n *node) mayFollow(s *candidate) bool {
+	return s.revision >= n.chain.After && s.eligible && s.source == n.source && n.chain.MayFollow(s.Meta, s.timeline)
 }
+
+// isBase reports whether the segment's chain has every revision after a snapshot's.
+func (n *node) isBase(s *candidate) bool { return n.mayFollow(s) && n.chain.HasBase(s.Meta) }
 
 // canStartFrom reports whether a snapshot leads to a revision of this segment.
 func (n *node) canStartFrom(s *candidate, revision int64) bool {
-	return s.revision <= revision && n.isBase(s) && (s.revision == n.Last || !timeline.IsTakenAfter(s.Meta, n.Until))
+	return s.revision <= revision && n.mayFollow(s) && n.chain.LeadsTo(s.Meta, n.Last, n.reached)
 }
 
 // firstBase returns the oldest snapshot that leads to the segment's end, or nil.
@@ -358,13 +363,20 @@ func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 type Tail struct {
 	// Segment is the one to continue from.
 	Segment
-	// Base is the newest snapshot that leads to the segment's end. It is nil if the chain needs a snapshot.
-	Base *snapshot.Meta
+	Bases
 	// Segments and Bytes measure what a restore would replay on Base.
 	Segments int
 	Bytes    int64
 	// FollowsGap is set if changes between the source's previous chain and this one were never recorded.
 	FollowsGap bool
+}
+
+// Bases are the snapshots on which a restore would replay the next changes of a chain.
+type Bases struct {
+	// Base is the newest snapshot that leads to the chain's end. It is nil if the chain needs a snapshot.
+	Base *snapshot.Meta
+	// Ahead is the newest snapshot of the chain if that has a revision beyond the chain's end, and else nil.
+	Ahead *snapshot.Meta
 }
 
 // Newest returns the end of a source's recording, or false if it has no segment.
@@ -379,9 +391,23 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 			t.Base = base.Meta
 			t.Segments, t.Bytes = n.measureFrom(base, n.Last)
 		}
+		t.Ahead = x.snapshotAhead(n)
 		return t, true
 	}
 	return Tail{}, false
+}
+
+// snapshotAhead returns Bases.Ahead. It ignores the timelines, because a chain without a base takes that of the first one it reaches.
+func (x *Index) snapshotAhead(n *node) *snapshot.Meta {
+	for _, s := range slices.Backward(x.snapshots) {
+		if s.eligible && s.source == n.source && !isAcrossRestore(s.revision, n.Last) {
+			if s.revision > n.Last && n.chain.HasBase(s.Meta) {
+				return s.Meta
+			}
+			break
+		}
+	}
+	return nil
 }
 
 func (x *Index) followsGap(root *node) bool {

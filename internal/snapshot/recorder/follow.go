@@ -105,7 +105,7 @@ func (w *watcher) attempt(ctx context.Context, r *Recorder) (err error) {
 		r.noteDenial(err)
 		r.cut()
 		switch {
-		case errors.Is(err, errUnproved) && r.base == nil: // Nothing could be restored from the chain.
+		case errors.Is(err, errUnproved) && r.bases.Base == nil: // Nothing could be restored from the chain.
 			r.endChain(nil)
 		case isGap(err):
 			r.endChain(err)

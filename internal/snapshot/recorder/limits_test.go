@@ -106,7 +106,7 @@ func TestWhereAWatchBegins(t *testing.T) {
 	} {
 		s := &session{Recorder: &Recorder{}}
 		s.source.EtcdClusterID, s.end.Revision = string(etcd.FormatID(1)), 10
-		s.base, s.config.HasUniqueID = &snapshot.Meta{Revision: 10}, true
+		s.bases.Base, s.config.HasUniqueID = &snapshot.Meta{Revision: 10}, true
 		if from, err := s.begin(1, revision, now()); from != want.from || !errors.Is(err, want.err) {
 			t.Errorf("etcd is at revision %d: got %d and %v", revision, from, err)
 		}

@@ -264,19 +264,49 @@ func TestIdleChainIsComparedWithItsBase(t *testing.T) {
 				w.config.NotBefore = w.segments()[1].Until
 				w.start()
 				must(w.t, w.Flush(w.t.Context()))
-				var sum snapshot.EventSum
-				for _, key := range []string{"a", "b"} {
-					must(w.t, changes.AddEvent(&sum, protoOf(etcd.Event{Key: []byte(key), Value: []byte("first"), ModRevision: 2})))
-				}
-				w.config.TailBase, w.config.HasUniqueID = &snapshot.Meta{Revision: 2, Lineage: &snapshot.Lineage{}}, c.hasUniqueID
-				if c.isSigned {
-					w.config.TailBase.Lineage.Events = w.config.Archive.Key.SignEvents(sum)
+				w.config.TailBases.Base, w.config.HasUniqueID = w.signedSnapshot(2, "first"), c.hasUniqueID
+				if !c.isSigned {
+					w.config.TailBases.Base.Lineage.Events = ""
 				}
 				w.restart(func() {
 					w.pass(time.Minute)
 					w.values = c.values
 				})
 				w.has("1-1, 1-2, 2-2, "+c.want, c.gap)
+			})
+		})
+	}
+}
+
+// signedSnapshot describes a snapshot whose last revision has put a value.
+func (w *world) signedSnapshot(revision int64, value string) *snapshot.Meta {
+	var sum snapshot.EventSum
+	for _, key := range []string{"a", "b"} {
+		must(w.t, changes.AddEvent(&sum, protoOf(etcd.Event{Key: []byte(key), Value: []byte(value), ModRevision: revision})))
+	}
+	return &snapshot.Meta{Revision: revision, Lineage: &snapshot.Lineage{Events: w.config.Archive.Key.SignEvents(sum)}}
+}
+
+// A cluster that is restored to the chain's last revision passes the check of that revision, although a later snapshot has other data.
+func TestChainIsComparedWithASnapshotThatIsAhead(t *testing.T) {
+	for name, c := range map[string]struct {
+		values []string
+		want   string
+		gap    error
+	}{
+		"the same cluster":      {[]string{"first", "v", "saved", "v"}, "2-5 late", nil},
+		"other changes":         {[]string{"first", "v", "other", "v"}, "5-5", errDiverged},
+		"another last revision": {[]string{"first", "v", "other"}, "4-4", errDiverged},
+		"a lower revision":      {[]string{"first", "v"}, "3-3", errSetBack},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, nil, func(w *world) {
+				w.config.TailBases.Ahead = w.signedSnapshot(4, "saved")
+				w.restart(func() {
+					w.pass(time.Minute)
+					w.values = c.values
+				})
+				w.has("1-1, 1-2, "+c.want, c.gap)
 			})
 		})
 	}

@@ -70,8 +70,8 @@ type Config struct {
 	// Base makes a new chain begin at this snapshot's revision instead of etcd's current one. If etcd cannot
 	// send the changes since, that is a gap. It is ignored if Tail is set.
 	Base *snapshot.Meta
-	// TailBase is the newest snapshot that leads to Tail, or nil; see SetBase.
-	TailBase *snapshot.Meta
+	// TailBases are those of Tail's chain; see SetBases.
+	TailBases changes.Bases
 	// HasUniqueID is set if no other cluster can have the same cluster ID.
 	HasUniqueID bool
 	// MaxResponse is the members' max-request-bytes plus ResponseOverhead. A larger response needs a turn of the budget.
@@ -167,7 +167,7 @@ func Start(c Config) (*Recorder, error) {
 		config: c, store: c.Archive.Store, cancel: cancel, ended: make(chan struct{}), progress: make(chan struct{}), leases: make(chan int64, maxLeases),
 		check: make(signal, 1), resume: make(signal, 1), upload: make(signal, 1), changed: make(signal, 1), disconnect: func(error) {},
 	}
-	r.clock, r.notBefore, r.base = r.readClock(), c.NotBefore, c.TailBase
+	r.clock, r.notBefore, r.bases = r.readClock(), c.NotBefore, c.TailBases
 	go func() {
 		defer close(r.ended)
 		defer release()
@@ -208,14 +208,22 @@ func (r *Recorder) End() time.Time {
 	return timeline.Later(r.end.Time, r.notBefore)
 }
 
-// SetBase names the newest snapshot that leads to a stored segment. Until its chain has a change, only that snapshot can show
-// whether a reconnection has reached the same cluster.
-func (r *Recorder) SetBase(base snapshot.Meta, of changes.Segment) {
+// SetBases names the snapshots of a stored segment's chain. They show whether a reconnection has reached the same cluster if
+// the chain has no change yet, or if a snapshot was taken while the recorder was not connected.
+func (r *Recorder) SetBases(of changes.Tail) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if isCurrentChain := of.Until.After(r.notBefore); isCurrentChain {
-		r.base = &base
+		// The copies let the caller's listing be freed.
+		r.bases = changes.Bases{Base: cmp.Or(copyOf(of.Base), r.bases.Base), Ahead: copyOf(of.Ahead)}
 	}
+}
+
+func copyOf(m *snapshot.Meta) *snapshot.Meta {
+	if m == nil {
+		return nil
+	}
+	return new(*m)
 }
 
 // Changed receives a value after each round of uploads, and after a gap.

@@ -33,6 +33,10 @@ type session struct {
 	sum      snapshot.EventSum
 	// signed is the signature that sum must have if the chain has no sum of its own, or is empty.
 	signed string
+	// ahead is a snapshot from before the session whose last revision the chain has yet to record, or nil. aheadSum is that
+	// of the revision's events so far.
+	ahead    *snapshot.Meta
+	aheadSum snapshot.EventSum
 	// awaited is the revision that etcd had at the time asked, until it has been received.
 	awaited int64
 	asked   time.Time
@@ -49,7 +53,8 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = s.member.Close() }() // Nothing is written through it.
+	defer func() { _ = s.member.Close() }()      // Nothing is written through it.
+	s.locked(func() { s.ahead = s.bases.Ahead }) // A later snapshot may be beyond the position that is read next.
 	asked := s.now()
 	clusterID, revision, err := s.member.Position(ctx)
 	if err != nil {
@@ -143,7 +148,7 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 	base := s.config.Base
 	beginsAtBase := first && base != nil && s.config.Tail == nil && base.EtcdClusterID == source.EtcdClusterID
 	if beginsAtBase {
-		s.end, s.base = changes.Position{Revision: max(base.Revision, 1), Time: asked}, base
+		s.end, s.bases.Base = changes.Position{Revision: max(base.Revision, 1), Time: asked}, base
 		if base.Time.Before(asked) {
 			s.end.Time = base.Time
 		}
@@ -168,6 +173,9 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 	if err := checkRevisions(s.end.Revision, revision); err != nil {
 		return 0, err
 	}
+	if err := s.expectAhead(revision, isNewChain); err != nil {
+		return 0, err
+	}
 	if s.end.Sum == (snapshot.EventSum{}) {
 		if isProvable := s.expectBaseEvents(); !isProvable && !isNewChain && !beginsAtBase {
 			return 0, errUnproved
@@ -184,12 +192,41 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 
 // expectBaseEvents is for a chain without a change. It reports whether the session can show that etcd has the chain's state.
 func (s *session) expectBaseEvents() bool {
-	isAtBase := s.base != nil && s.base.Revision == s.end.Revision
-	if isAtBase && s.base.Lineage != nil {
-		s.signed = s.base.Lineage.Events
+	base := s.bases.Base
+	isAtBase := base != nil && base.Revision == s.end.Revision
+	if isAtBase && base.Lineage != nil {
+		s.signed = base.Lineage.Events
 	}
 	// Every cluster has been empty. A base without events is that of a restore, with which a unique cluster ID begins.
 	return s.signed != "" || s.end.Revision == 1 || isAtBase && s.config.HasUniqueID
+}
+
+// expectAhead keeps the snapshot that is ahead of the chain if the session has to compare it. The cluster may have been replaced
+// since that snapshot, by one that has the chain's last revision too.
+func (s *session) expectAhead(revision int64, isNewChain bool) error {
+	switch m := s.ahead; {
+	case m == nil, isNewChain, m.Revision <= s.end.Revision, m.Lineage == nil, m.Lineage.Events == "":
+		s.ahead = nil
+	case revision < m.Revision:
+		return errSetBack
+	}
+	return nil
+}
+
+// compareAhead takes the next event, or nil at the end of a response. It fails before a differing revision becomes part of the chain.
+func (s *session) compareAhead(e *etcd.Event) error {
+	switch {
+	case s.ahead == nil:
+	case e != nil && e.ModRevision == s.ahead.Revision:
+		return changes.AddEvent(&s.aheadSum, protoOf(*e))
+	case s.aheadSum == (snapshot.EventSum{}):
+	case s.config.Archive.Key.HasSignedEvents(s.ahead.Lineage.Events, s.aheadSum):
+		s.ahead = nil
+	default:
+		s.discard() // The earlier revisions may be another cluster's too, and the next snapshot has them.
+		return errDiverged
+	}
+	return nil
 }
 
 func (s *session) receive(ctx context.Context, next etcd.Watch) error {
@@ -204,7 +241,7 @@ func (s *session) receive(ctx context.Context, next etcd.Watch) error {
 				if e.ModRevision == s.repeated && s.repeated != 0 {
 					return changes.AddEvent(&s.sum, protoOf(e))
 				}
-				if err := s.compare(); err != nil {
+				if err := cmp.Or(s.compare(), s.compareAhead(&e)); err != nil {
 					return err
 				}
 				if e.Deleted && len(leases) > 0 { // A lease may have ended, and a client can grant its ID again.
@@ -235,7 +272,7 @@ func (s *session) compare() error {
 }
 
 func (s *session) endResponse(response etcd.Response, arrival changes.Arrival) error {
-	if err := s.compare(); err != nil {
+	if err := cmp.Or(s.compare(), s.compareAhead(nil)); err != nil {
 		return err
 	}
 	s.advanced, arrival.Partial = arrival.Time, false

@@ -43,8 +43,7 @@ type spool struct {
 	steppedTo time.Time
 	// leasesLost is the revision up to which lifetimes may be neither recorded nor queued, or 0.
 	leasesLost int64
-	// base is the newest snapshot that leads to the chain, or nil.
-	base *snapshot.Meta
+	bases      changes.Bases
 	// tailUsed is set once Config.Tail has no use any more.
 	tailUsed bool
 	open     *file
@@ -277,7 +276,7 @@ func (r *Recorder) endChain(why error) {
 	}
 	// The next chain gets a new base, and may be of a cluster with lower revisions.
 	r.state.Access, r.accessChecked = snapshot.Access{}, changes.Position{}
-	r.state.LeasesMissed, r.leasesLost, r.base = 0, 0, nil
+	r.state.LeasesMissed, r.leasesLost, r.bases = 0, 0, changes.Bases{}
 	r.end, r.endedAt, r.tailUsed, r.catchUpTo, r.current = changes.Position{}, time.Time{}, true, 0, time.Time{}
 	if why != nil {
 		r.state.Gaps++

@@ -56,18 +56,18 @@ func (c *Chain) MayFollow(m *snapshot.Meta, t *Timeline) bool {
 	return wasRecording || !t.IsSiblingOf(c.Timeline)
 }
 
-// IsTakenAfter reports whether a snapshot was begun after the end of a segment with its source. If the snapshot has the lower
+// LeadsTo reports whether a snapshot and the chain give the revision last, which a segment has brought by the time reached.
+func (c *Chain) LeadsTo(m *snapshot.Meta, last int64, reached time.Time) bool {
+	return (revisionOf(m) == last || revisionOf(m) < last && !isTakenAfter(m, reached)) && c.HasBase(m)
+}
+
+// isTakenAfter reports whether a snapshot was begun after the end of a segment with its source. If the snapshot has the lower
 // revision, somebody has set etcd back.
-func IsTakenAfter(m *snapshot.Meta, until time.Time) bool {
+func isTakenAfter(m *snapshot.Meta, until time.Time) bool {
 	if m.Lineage == nil {
 		return seemsTakenAfter(m, until)
 	}
 	return !until.After(m.Lineage.Recorded)
-}
-
-// leadsOn reports whether a snapshot and the chain give the chain's last revision.
-func (c *Chain) leadsOn(m *snapshot.Meta) bool {
-	return c.HasBase(m) && (revisionOf(m) == c.Last || revisionOf(m) < c.Last && !IsTakenAfter(m, c.Reached))
 }
 
 // newestBase returns nil if no snapshot of a timeline leads to the chain's end.
@@ -76,7 +76,7 @@ func (c *Chain) newestBase(t *Timeline) *snapshot.Meta {
 		if isSound(m) && revisionOf(m) < c.After {
 			break
 		}
-		if c.leadsOn(m) {
+		if c.LeadsTo(m, c.Last, c.Reached) {
 			return m
 		}
 	}
