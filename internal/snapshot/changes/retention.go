@@ -98,13 +98,12 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 // snapshot never expire, because they may be all that is left of a cluster.
 func (x *Index) Retain(cutoff time.Time) Retention {
 	r := Retention{expiredBefore: x.abandoned(cutoff), Needed: map[string]bool{}}
-	if n := x.oldestUnsuperseded(); n != nil {
-		if n.firstBase() == nil { // Only the chain's first segment shows that no older snapshot is its base.
-			n = n.root
-		}
-		if n.until.Before(cutoff) {
-			cutoff = n.until
-		}
+	if n := x.oldestUnsuperseded(); n != nil && n.until.Before(cutoff) {
+		cutoff = n.until
+	}
+	chains := map[*node][]*node{}
+	for _, n := range x.nodes {
+		chains[n.root] = append(chains[n.root], n)
 	}
 	keepFrom, firsts := len(x.nodes), map[*node]*candidate{}
 	for i, n := range x.nodes {
@@ -128,7 +127,8 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 			base = n.firstBase()
 		}
 		if base == nil {
-			if len(n.root.snapshots) == 0 { // Without its first segment, the chain could seem to follow another cluster's snapshot.
+			// Without its first segment, a chain that still lacks a base could seem to follow another cluster's snapshot.
+			if last := chains[n.root][len(chains[n.root])-1]; last.firstBase() == nil {
 				keepFrom = min(keepFrom, n.root.position)
 			}
 			continue
@@ -147,10 +147,6 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 		if !endsWithKept {
 			r.expiredBefore[n.source.UID] = n.Until.Add(time.Nanosecond)
 		}
-	}
-	chains := map[*node][]*node{}
-	for _, n := range x.nodes {
-		chains[n.root] = append(chains[n.root], n)
 	}
 	for root, first := range firsts {
 		keepLaterBases(chains[root], first, r.Needed)
