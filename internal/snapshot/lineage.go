@@ -44,6 +44,8 @@ type Start struct {
 type Continued struct {
 	Snapshot string `json:"snapshot"`
 	Revision int64  `json:"revision"`
+	// Start is the Start.Sequence of the state's timeline, or 0 if that has none.
+	Start int64 `json:"start,omitempty"`
 }
 
 // EventSum is a checksum of the events of one revision. The zero value means that there are none, or that they are unknown.

@@ -30,7 +30,11 @@ import (
 var rareHistories = []int{
 	185, 5561, // A snapshot of the next cluster precedes the last, idle segment of the one that has gone.
 	7082, 8567, // The clock of a Talos cluster's copy is ahead of the original's.
-	9794, // The window ends within a chain that has no base.
+	9794,       // The window ends within a chain that has no base.
+	2996, 4451, // A step of the clock lets a Talos cluster or its copy prune the other's snapshots.
+	691,  // An original without a snapshot outlasts its copy.
+	5738, // The snapshot that a timeline continues is pruned.
+	7799, // The cluster is replaced after a snapshot that the recorder has not reached.
 }
 
 // TestSimulatedHistories backs up clusters with equal IDs that start empty, return, are copied and are restored, while clocks

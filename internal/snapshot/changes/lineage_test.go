@@ -93,6 +93,14 @@ func TestLatestStateWithLineages(t *testing.T) {
 			w.describeWithLineage(10, bump+5000)
 			w.describeWithLineage(20, bump+300)
 		}, "", "[1000000300 1000005000]"},
+		"a cluster that has been restored less often follows": {true, func(w *world) {
+			w.describeWithLineage(10, 2*bump+5000)
+			w.describeWithLineage(20, bump+300)
+		}, "", "[1000000300 2000005000]"},
+		"such a cluster has had many more writes": {true, func(w *world) {
+			w.describeWithLineage(10, 2*bump+5000)
+			w.describeWithLineage(20, bump+6000)
+		}, "", "1000006000"},
 		"an Etcd adopts outdated volumes": {false, func(w *world) {
 			w.begin(10)
 			w.record(11)

@@ -106,7 +106,11 @@ func (s *Set) continued(own *Timeline, evidence map[string]Evidence) (all []snap
 	for _, t := range slices.Backward(s.all) {
 		isSame := evidence[t.Last.Base.Name] == Same
 		if isSame && t != own {
-			all = append(all, snapshot.Continued{Snapshot: t.Last.Base.Name, Revision: t.Last.Revision})
+			c := snapshot.Continued{Snapshot: t.Last.Base.Name, Revision: t.Last.Revision}
+			if t.start != nil {
+				c.Start = t.start.Sequence
+			}
+			all = append(all, c)
 		}
 		if isSame || t == own {
 			all = append(all, t.continues...)
@@ -116,7 +120,7 @@ func (s *Set) continued(own *Timeline, evidence map[string]Evidence) (all []snap
 	all = slices.DeleteFunc(all, func(c snapshot.Continued) bool {
 		wasSeen := seen[c]
 		seen[c] = true
-		return wasSeen || s.Of(c.Snapshot) == nil
+		return wasSeen || s.continuedTimeline(c) == nil
 	})
 	return all[:min(len(all), maxContinued)]
 }
@@ -124,6 +128,14 @@ func (s *Set) continued(own *Timeline, evidence map[string]Evidence) (all []snap
 // continues reports whether a timeline is shown to have had the last state of another one.
 func (s *Set) continues(t, other *Timeline) bool {
 	return slices.ContainsFunc(t.continues, func(c snapshot.Continued) bool {
-		return s.Of(c.Snapshot) == other && c.Revision >= other.Last.Revision
+		return s.continuedTimeline(c) == other && c.Revision >= other.Last.Revision
 	})
+}
+
+// continuedTimeline returns nil if the timeline has no snapshot left. The retention can delete the state's base and keep an older snapshot.
+func (s *Set) continuedTimeline(c snapshot.Continued) *Timeline {
+	if t := s.Of(c.Snapshot); t != nil {
+		return t
+	}
+	return s.byStart[c.Start]
 }

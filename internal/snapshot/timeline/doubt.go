@@ -164,6 +164,10 @@ func (s *Set) lacks(chosen State, t *Timeline) bool {
 		return true
 	case last.Base.DataDisputed, s.byName[last.Base.Name].position > at.position, s.outranks(own, chosen.Revision, t):
 		return false
+	// A restore raises a cluster's revision, so a Talos cluster in a lower range was not restored from this timeline. It has gone
+	// back to older data, or runs beside the other cluster, whose backup has pruned its earlier snapshots.
+	case own.isShownNew() && own.Source == t.Source && own.epoch < t.epoch:
+		return LacksEarlierData(last.Revision, WritesUpTo(chosen.Revision))
 	case own.isShownNew() && (t.start == nil || t.start.Sequence != own.start.Sequence),
 		own.UID != t.UID && (own.Cluster != t.Cluster || t.isExternal):
 		return LacksEarlierData(last.Revision, WithoutRecoveries(chosen.Origin, chosen.Revision))
@@ -177,7 +181,7 @@ func (s *Set) lacks(chosen State, t *Timeline) bool {
 // a disk that has returned after the cluster had run without it.
 func (s *Set) outranks(own *Timeline, revision int64, other *Timeline) bool {
 	return slices.ContainsFunc(own.continues, func(c snapshot.Continued) bool {
-		t := s.Of(c.Snapshot)
+		t := s.continuedTimeline(c)
 		isWhole := t != nil && c.Revision >= t.Last.Revision && c.Revision <= revision
 		return isWhole && (t == other || t.begin < other.begin && c.Revision > other.Last.Revision)
 	})

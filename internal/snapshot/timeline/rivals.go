@@ -110,7 +110,8 @@ func (p *Preference) applyMargins() {
 			// Pruning can make the original seem to have begun later, but a copy also has the higher revisions.
 			isOriginal := !t.beganAfterRival() && t.epoch <= rival.epoch
 			hasOutlasted := t.end > rival.end && (margin >= silentMargin || isOriginal && margin >= originalMargin)
-			if p.setAside[rival] || hasOutlasted || t.hasResumedAfter(rival) {
+			// Nothing could be restored from a timeline without a snapshot, so its rival must stay a candidate.
+			if p.setAside[rival] || hasOutlasted && t.Last.Base.Name != "" || t.hasResumedAfter(rival) {
 				p.setAside[rival] = true
 			} else {
 				p.contested[t] = append(p.contested[t], rival)

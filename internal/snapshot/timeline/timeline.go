@@ -96,6 +96,8 @@ type Set struct {
 	byID   map[ID][]*Timeline
 	byUID  map[string][]*Timeline
 	byName map[string]place
+	// byStart has the timelines with a recorded start, by its sequence.
+	byStart map[int64]*Timeline
 	// chains is sorted by Until.
 	chains []*Chain
 }
@@ -107,7 +109,9 @@ type place struct {
 }
 
 func newSet(snapshots int) *Set {
-	return &Set{byID: map[ID][]*Timeline{}, byUID: map[string][]*Timeline{}, byName: make(map[string]place, snapshots)}
+	return &Set{
+		byID: map[ID][]*Timeline{}, byUID: map[string][]*Timeline{}, byName: make(map[string]place, snapshots), byStart: map[int64]*Timeline{},
+	}
 }
 
 // Build arranges records.
@@ -157,6 +161,7 @@ func (s *Set) addSnapshot(m *snapshot.Meta, position int, sequence int64) {
 	}
 	if l := m.Lineage; l != nil {
 		t.start, t.continues, t.begin = &l.Start, l.Continues, l.Start.Sequence
+		s.byStart[l.Start.Sequence] = t
 	} else {
 		t.extendBack(m.Time)
 	}
