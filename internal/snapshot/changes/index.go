@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
@@ -244,91 +242,6 @@ func (n *node) snapshotsUpTo(revision int64) []*candidate {
 	return all[:sort.Search(len(all), func(i int) bool { return all[i].lowestAhead > revision })]
 }
 
-// Range is a period in which every time and every revision can be restored. Both ends are included.
-type Range struct {
-	From, To                 time.Time
-	FromRevision, ToRevision int64
-
-	timeline *timeline.Timeline
-	source   timeline.Source
-}
-
-func (r Range) hasTime(t time.Time) bool { return !t.Before(r.From) && !t.After(r.To) }
-
-// span returns what a segment makes restorable. From is after To if that is no time.
-func (n *node) span() (Range, bool) {
-	base := n.firstBase()
-	if base == nil {
-		return Range{}, false
-	}
-	r := Range{
-		From: timeline.Later(n.Exact, base.Time), To: n.until, FromRevision: max(n.After, base.revision), ToRevision: n.Last,
-		timeline: n.chain.Timeline, source: n.source,
-	}
-	if base.revision > n.After { // The name does not say when the base's revision arrived.
-		r.From = timeline.Later(r.From, n.Until)
-	}
-	return r, true
-}
-
-// idleSpan returns the period before a segment, in which nothing changed.
-func (n *node) idleSpan() (Range, bool) {
-	if n.parent == nil {
-		return Range{}, false
-	}
-	r, ok := n.parent.span()
-	r.From, r.To, r.FromRevision = timeline.Later(r.From, n.parent.Until), n.From, n.After
-	return r, ok && !n.parent.isBehind() && !r.From.After(r.To)
-}
-
-// Ranges returns what can be restored from segments, newest first. A catch-up separates two ranges in
-// time, but not in revisions.
-func (x *Index) Ranges() (all []Range) {
-	add := func(r Range, ok bool) {
-		if !ok {
-			return
-		}
-		timeless := r.From.After(r.To)
-		for i := len(all) - 1; i >= max(0, len(all)-maxRanges); i-- {
-			to := &all[i]
-			if to.source != r.source || r.FromRevision > to.ToRevision || r.ToRevision < to.FromRevision || !timeless && (r.From.After(to.To) || r.To.Before(to.From)) {
-				continue
-			}
-			to.ToRevision = max(to.ToRevision, r.ToRevision)
-			if !timeless {
-				to.To = timeline.Later(to.To, r.To)
-			}
-			return
-		}
-		if !timeless {
-			all = append(all, r)
-		}
-	}
-	for _, n := range x.nodes {
-		add(n.idleSpan())
-		add(n.span())
-	}
-	all = x.withoutRepeatedTimes(all)
-	slices.SortStableFunc(all, func(a, b Range) int {
-		return cmp.Or(cmp.Compare(b.timeline.Place(b.To), a.timeline.Place(a.To)), b.To.Compare(a.To))
-	})
-	return all
-}
-
-// StatusRanges returns the ranges as the API has them: at most 50, in whole seconds, rounded inwards.
-func (x *Index) StatusRanges() []v1alpha1.RestorableRange { return StatusRanges(x.Ranges()) }
-
-// StatusRanges converts ranges as Index.StatusRanges does.
-func StatusRanges(ranges []Range) (all []v1alpha1.RestorableRange) {
-	for _, r := range ranges {
-		from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
-		if !from.After(to) && len(all) < maxRanges {
-			all = append(all, v1alpha1.RestorableRange{From: metav1.NewTime(from), To: metav1.NewTime(to), FromRevision: r.FromRevision, ToRevision: r.ToRevision})
-		}
-	}
-	return all
-}
-
 // Problems returns the segments that are missing, and the objects that are foreign, renamed or resized, newest
 // first. Content that was changed at the same size shows only when it is read.
 func (x *Index) Problems() []Problem {
@@ -358,69 +271,6 @@ func (x *Index) missingTail(reached int64) Problem {
 }
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-// Tail is the end of a source's recording.
-type Tail struct {
-	// Segment is the one to continue from.
-	Segment
-	Bases
-	// Segments and Bytes measure what a restore would replay on Base.
-	Segments int
-	Bytes    int64
-	// FollowsGap is set if changes between the source's previous chain and this one were never recorded.
-	FollowsGap bool
-}
-
-// Bases are the snapshots on which a restore would replay the next changes of a chain.
-type Bases struct {
-	// Base is the newest snapshot that leads to the chain's end. It is nil if the chain needs a snapshot.
-	Base *snapshot.Meta
-	// Ahead is the newest snapshot of the chain if that has a revision beyond the chain's end, and else nil.
-	Ahead *snapshot.Meta
-}
-
-// Newest returns the end of a source's recording, or false if it has no segment.
-func (x *Index) Newest(source Source) (Tail, bool) {
-	id := source.id()
-	for _, n := range slices.Backward(x.nodes) {
-		if n.source != id {
-			continue
-		}
-		t := Tail{Segment: *n.Segment, FollowsGap: x.followsGap(n.root)}
-		if base := n.newestBase(n.Last, func(*candidate) bool { return true }); base != nil {
-			t.Base = base.Meta
-			t.Segments, t.Bytes = n.measureFrom(base, n.Last)
-		}
-		t.Ahead = x.snapshotAhead(n)
-		return t, true
-	}
-	return Tail{}, false
-}
-
-// snapshotAhead returns Bases.Ahead. It ignores the timelines, because a chain without a base takes that of the first one it reaches.
-func (x *Index) snapshotAhead(n *node) *snapshot.Meta {
-	for _, s := range slices.Backward(x.snapshots) {
-		if s.eligible && s.source == n.source && !isAcrossRestore(s.revision, n.Last) {
-			if s.revision > n.Last && n.chain.HasBase(s.Meta) {
-				return s.Meta
-			}
-			break
-		}
-	}
-	return nil
-}
-
-func (x *Index) followsGap(root *node) bool {
-	if root.previous != noPrevious { // The segments before it were recorded, and have been deleted.
-		return false
-	}
-	for _, n := range slices.Backward(x.nodes[:root.position]) {
-		if n.source == root.source {
-			return n.Last != root.After && !snapshot.IsRestoredSince(n.Last, root.After)
-		}
-	}
-	return false
-}
 
 // newestBase returns the newest accepted snapshot that leads to a revision of this segment, or nil.
 func (n *node) newestBase(revision int64, accept func(*candidate) bool) *candidate {
