@@ -29,6 +29,9 @@ type Retention struct {
 	expiredBefore map[string]time.Time
 	unmerged      []Parts
 	held          []held
+	// baseless has the expired chains to whose end no snapshot leads. Without its first segment, such a chain could seem to
+	// follow another cluster's snapshot, so it expires as a whole.
+	baseless []*timeline.Chain
 }
 
 // held describes the segments that lead from a snapshot to the end of a chain.
@@ -37,8 +40,10 @@ type held struct {
 	after int64
 }
 
-func (h held) needs(s Segment) bool {
-	return s.source == h.chain.Source && s.Last > h.after && s.Until.After(h.chain.From) && !s.Until.After(h.chain.Until)
+func (h held) needs(s Segment) bool { return s.Last > h.after && s.isIn(h.chain) }
+
+func (s Segment) isIn(c *timeline.Chain) bool {
+	return s.source == c.Source && s.Until.After(c.From) && !s.Until.After(c.Until)
 }
 
 // KeepState changes the retention so that a state stays restorable.
@@ -64,7 +69,8 @@ func (r *Retention) Keep(all ...Parts) {
 }
 
 // Expire deletes the expired segments while it lists them, and returns their number. It begins with the oldest
-// and stops at the first failure, because a hole in a chain would be reported as damage.
+// and stops at the first failure, because a hole in a chain would be reported as damage. Only a chain without a base is
+// deleted from its end.
 func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error) {
 	if !r.HasExpired() {
 		return 0, nil
@@ -72,6 +78,17 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 	before := maps.Clone(r.expiredBefore)
 	end := slices.MaxFunc(slices.Collect(maps.Values(before)), time.Time.Compare)
 	spared := map[timeline.ID]bool{}
+	var pending []string
+	deletePending := func() error {
+		for _, name := range slices.Backward(pending) {
+			if err := a.Store.Delete(ctx, name); err != nil {
+				return err
+			}
+			deleted++
+		}
+		pending = pending[:0]
+		return nil
+	}
 	err := a.eachSegment(ctx, func(object store.Info, s Segment, invalid error) error {
 		isValid := invalid == nil
 		switch {
@@ -83,14 +100,17 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 		case slices.ContainsFunc(r.held, func(h held) bool { return h.needs(s) }):
 		case slices.ContainsFunc(r.unmerged, func(p Parts) bool { return p.Needs(s.Name) }):
 			delete(before, s.source.UID)
+		case slices.ContainsFunc(r.baseless, s.isIn):
+			pending = append(pending, s.Name)
 		default:
-			if err := a.Store.Delete(ctx, s.Name); err != nil {
-				return err
-			}
-			deleted++
+			pending = slices.Insert(pending, 0, s.Name) // The older segments are deleted first.
+			return deletePending()
 		}
 		return nil
 	})
+	if err == nil {
+		err = deletePending()
+	}
 	return deleted, err
 }
 
@@ -127,10 +147,6 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 			base = n.firstBase()
 		}
 		if base == nil {
-			// Without its first segment, a chain that still lacks a base could seem to follow another cluster's snapshot.
-			if last := chains[n.root][len(chains[n.root])-1]; last.firstBase() == nil {
-				keepFrom = min(keepFrom, n.root.position)
-			}
 			continue
 		}
 		r.Needed[base.Name] = true
@@ -140,6 +156,15 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 		// A segment's predecessor also tells when the idle period between the two began.
 		for p, next := n.parent, n; p != nil && (p.Last > base.revision || next.From.After(cutoff)); p, next = p.parent, p {
 			keepFrom = min(keepFrom, p.position)
+		}
+	}
+	for _, n := range slices.Backward(x.nodes) {
+		switch chain := chains[n.root]; {
+		case n != chain[len(chain)-1] || n == n.root || n.firstBase() != nil:
+		case n.position >= keepFrom:
+			keepFrom = min(keepFrom, n.root.position)
+		default:
+			r.baseless = append(r.baseless, n.chain)
 		}
 	}
 	for _, n := range x.nodes[:keepFrom] {

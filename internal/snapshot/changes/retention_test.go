@@ -1,6 +1,8 @@
 package changes
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // expire returns the last revisions of the segments that a retention deletes.
@@ -144,6 +147,47 @@ func TestNewestRestorableStateOutlastsTheWindow(t *testing.T) {
 		w.expire(r)
 		if p, err := w.Resolve(t.Context(), toRevision(50)); err != nil || !r.Needed[p.Base.Name] {
 			t.Errorf("after %s, the bases are %v: %v", name, r.Needed, err)
+		}
+	}
+}
+
+// limitedDeletions refuses deletions once it has made a number of them.
+type limitedDeletions struct {
+	store.Store
+	left int
+}
+
+func (s *limitedDeletions) Delete(ctx context.Context, name string) error {
+	if s.left--; s.left < 0 {
+		return store.ErrUnreachable
+	}
+	return s.Store.Delete(ctx, name)
+}
+
+// Another cluster with the same ID passes the revision of an earlier snapshot, and is replaced before it has a snapshot of its own.
+func TestInterruptedExpiryGivesNoChainABase(t *testing.T) {
+	const segments = 3
+	for deletions := range segments + 1 {
+		w := newWorld(t)
+		w.source.EtcdUID, w.Owner.TalosClusterID = "", "mill"
+		w.describeWithLineage(5, 20)
+		w.begin(10)
+		w.record(20, 30, 40)
+		w.begin(50)
+		w.record(51)
+		w.describeWithLineage(51, 51)
+		w.record(60)
+		failing := w.Archive
+		failing.Store = &limitedDeletions{w.Store, deletions}
+		deleted, err := failing.Expire(t.Context(), w.index().Retain(at(45)))
+		if deleted != deletions || (err == nil) != (deletions == segments) {
+			t.Fatalf("deleted %d segments instead of %d: %v", deleted, deletions, err)
+		}
+		if p, err := w.Resolve(t.Context(), toRevision(30)); !errors.Is(err, ErrTarget) {
+			t.Errorf("after %d deletions, got %v and %v, want a refusal", deletions, p, err)
+		}
+		if problems := w.index().Problems(); len(problems) > 0 {
+			t.Errorf("after %d deletions: %v", deletions, problems)
 		}
 	}
 }
