@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -76,12 +77,13 @@ func (c *continuous) list(ctx context.Context, seen recorder.State, complete boo
 		s.ranges = c.contents.catalog.WithoutSafetyRanges(s.ranges, l.Segments, c.saved)
 	}
 	s.ranges = append([]changes.Range(nil), s.ranges[:min(len(s.ranges), 2*maxRanges)]...)
-	tail, hasTail := x.Newest(seen.Source)
+	cluster, _ := c.source.Cluster()
+	tail, hasTail := x.Newest(cmp.Or(seen.Source, cluster.Source)) // The recorder has no source before its first upload.
 	hasTail = hasTail && !tail.Until.Before(seen.SegmentEnd)
 	if running := r.current(); hasTail && running != nil {
 		running.SetBases(tail)
 	}
-	if hasTail && tail.Base != nil {
+	if hasTail && tail.Base != nil && seen.Source != (changes.Source{}) {
 		s.base, s.replay, s.replaySegments = new(*tail.Base), tail.Bytes, tail.Segments
 		s.isGrowing = len(s.ranges) > 0 && s.ranges[0].ToRevision == tail.Last && !s.ranges[0].To.Before(tail.Until)
 		s.returnsAt = c.timelines.ReturnsAt(tail.Timeline())

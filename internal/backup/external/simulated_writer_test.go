@@ -179,6 +179,9 @@ func (w *site) Cluster() (engine.Cluster, bool) {
 	}
 	connect := w.connector()
 	cluster.Members = func(context.Context) ([]recorder.Source, error) {
+		if w.isWatchRefused.Load() {
+			return nil, io.ErrClosedPipe
+		}
 		return []recorder.Source{{Connect: func(ctx context.Context) (recorder.Member, error) { return connect(ctx) }}}, nil
 	}
 	return cluster, exists

@@ -70,6 +70,8 @@ type simulation struct {
 	truth                 *truth
 	objects               *memorystore.Store
 	isFull, isUnreachable atomic.Bool
+	// isWatchRefused keeps only the recorders from connecting, as when a Talos cluster's etcd port is closed.
+	isWatchRefused atomic.Bool
 	// sites has the original first, and then its copy, even after that has been stopped.
 	sites []*site
 	// ended has the original's earlier runs, oldest first. Those from sinceReplaced on have not been replaced on purpose.
@@ -91,7 +93,7 @@ type simulation struct {
 
 func pick[T any](s *simulation, choices ...T) T { return choices[s.random.IntN(len(choices))] }
 
-func simulate(t *testing.T, seed uint64, key *snapshot.Key, scratch string) {
+func newSimulation(t *testing.T, seed uint64, key *snapshot.Key, scratch string) *simulation {
 	s := &simulation{
 		t: t, random: rand.New(rand.NewPCG(seed, 0)), kind: writerKind(seed % 3), key: key, scratch: scratch, truth: newTruth(),
 		owner: changes.Owner{Namespace: "shop", Cluster: "external:main"}, objects: memorystore.New(clock.RealClock{}),
@@ -101,6 +103,11 @@ func simulate(t *testing.T, seed uint64, key *snapshot.Key, scratch string) {
 	if s.kind == talos {
 		s.owner = changes.Owner{Namespace: "shop", Cluster: "mill", TalosClusterID: "mill"}
 	}
+	return s
+}
+
+func simulate(t *testing.T, seed uint64, key *snapshot.Key, scratch string) {
+	s := newSimulation(t, seed, key, scratch)
 	s.policy = backup.Policy{Schedule: "@daily", Retention: pick[int32](s, 1, 1, 3)}
 	if pick(s, true, true, true, false) {
 		s.policy.Continuous = continuousEvery(5*time.Second, pick(s, time.Minute, time.Hour))
@@ -228,6 +235,15 @@ func (s *simulation) changeStore() {
 		pick(s, &s.isFull, &s.isFull, &s.isUnreachable).Store(true)
 	}
 	s.logf("the store is full: %t, unreachable: %t", s.isFull.Load(), s.isUnreachable.Load())
+}
+
+// refuseWatches also ends the running ones.
+func (s *simulation) refuseWatches(isRefused bool) {
+	s.logf("watches are refused: %t", isRefused)
+	s.isWatchRefused.Store(isRefused)
+	for _, w := range s.sites {
+		s.truth.change(func() { w.run.restarts++ })
+	}
 }
 
 func (s *simulation) restartWriter(w *site) {

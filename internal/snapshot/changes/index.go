@@ -223,7 +223,7 @@ func (n *node) isBase(s *candidate) bool { return n.mayFollow(s) && n.chain.HasB
 
 // canStartFrom reports whether a snapshot leads to a revision of this segment.
 func (n *node) canStartFrom(s *candidate, revision int64) bool {
-	return s.revision <= revision && n.mayFollow(s) && n.chain.LeadsTo(s.Meta, n.Last, n.reached)
+	return s.revision <= revision && n.mayFollow(s) && n.chain.LeadsTo(s.Meta, n.Last, n.reached, n.Until)
 }
 
 // firstBase returns the oldest snapshot that leads to the segment's end, or nil.

@@ -77,6 +77,14 @@ func TestLatestStateWithLineages(t *testing.T) {
 			w.describe(60, revision(40))
 			w.describe(70)
 		}, "10-80 r10-80", "80"},
+		"the only base is released, and its clock was ahead": {false, func(w *world) {
+			w.begin(10)
+			w.record(11)
+			w.describe(16, revision(11))
+			w.record(12)
+			w.write(at(17), func(*Writer) {})
+			w.write(at(21), func(*Writer) {})
+		}, "16-21 r12-12", "12"},
 		"the released snapshot after a fall is pruned": {true, func(w *world) {
 			w.describe(10, revision(5000))
 			w.describe(20, revision(300))

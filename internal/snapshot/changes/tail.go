@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/internal/snapshot"
@@ -22,8 +23,14 @@ type Tail struct {
 type Bases struct {
 	// Base is the newest snapshot that leads to the chain's end. It is nil if the chain needs a snapshot.
 	Base *snapshot.Meta
-	// Ahead is the newest snapshot of the chain if that has a revision beyond the chain's end, and else nil.
-	Ahead *snapshot.Meta
+	// Ahead has the last revisions of those that are beyond the chain's end, lowest first.
+	Ahead []SignedRevision
+}
+
+// SignedRevision is a snapshot's last revision with its Lineage.Events.
+type SignedRevision struct {
+	Revision int64
+	Events   string
 }
 
 // Newest returns the end of a source's recording, or false if it has no segment.
@@ -38,23 +45,22 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 			t.Base = base.Meta
 			t.Segments, t.Bytes = n.measureFrom(base, n.Last)
 		}
-		t.Ahead = x.snapshotAhead(n)
+		t.Ahead = x.revisionsAhead(n)
 		return t, true
 	}
 	return Tail{}, false
 }
 
-// snapshotAhead returns Bases.Ahead. It ignores the timelines, because a chain without a base takes that of the first one it reaches.
-func (x *Index) snapshotAhead(n *node) *snapshot.Meta {
-	for _, s := range slices.Backward(x.snapshots) {
-		if s.eligible && s.source == n.source && !isAcrossRestore(s.revision, n.Last) {
-			if s.revision > n.Last && n.chain.HasBase(s.Meta) {
-				return s.Meta
-			}
-			break
+// revisionsAhead returns Bases.Ahead. It includes the snapshots of other timelines, because a chain can still become part of those.
+func (x *Index) revisionsAhead(n *node) (all []SignedRevision) {
+	for _, s := range x.snapshots {
+		isAhead := s.eligible && s.source == n.source && s.revision > n.Last
+		if isAhead && s.Lineage != nil && s.Lineage.Events != "" && n.chain.HasBase(s.Meta) {
+			all = append(all, SignedRevision{s.revision, s.Lineage.Events})
 		}
 	}
-	return nil
+	slices.SortFunc(all, func(a, b SignedRevision) int { return cmp.Compare(a.Revision, b.Revision) })
+	return all
 }
 
 func (x *Index) followsGap(root *node) bool {

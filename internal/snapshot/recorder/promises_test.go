@@ -296,12 +296,16 @@ func TestChainIsComparedWithASnapshotThatIsAhead(t *testing.T) {
 	}{
 		"the same cluster":      {[]string{"first", "v", "saved", "v"}, "2-5 late", nil},
 		"other changes":         {[]string{"first", "v", "other", "v"}, "5-5", errDiverged},
+		"other earlier changes": {[]string{"first", "other", "saved", "v"}, "5-5", errDiverged},
 		"another last revision": {[]string{"first", "v", "other"}, "4-4", errDiverged},
 		"a lower revision":      {[]string{"first", "v"}, "3-3", errSetBack},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, nil, func(w *world) {
-				w.config.TailBases.Ahead = w.signedSnapshot(4, "saved")
+				w.config.TailBases.Ahead = []changes.SignedRevision{
+					{Revision: 3, Events: w.signedSnapshot(3, "v").Lineage.Events},
+					{Revision: 4, Events: w.signedSnapshot(4, "saved").Lineage.Events},
+				}
 				w.restart(func() {
 					w.pass(time.Minute)
 					w.values = c.values

@@ -167,7 +167,7 @@ func Start(c Config) (*Recorder, error) {
 		config: c, store: c.Archive.Store, cancel: cancel, ended: make(chan struct{}), progress: make(chan struct{}), leases: make(chan int64, maxLeases),
 		check: make(signal, 1), resume: make(signal, 1), upload: make(signal, 1), changed: make(signal, 1), disconnect: func(error) {},
 	}
-	r.clock, r.notBefore, r.bases = r.readClock(), c.NotBefore, c.TailBases
+	r.clock, r.notBefore, r.bases, r.continuesTail = r.readClock(), c.NotBefore, c.TailBases, c.Tail != nil
 	go func() {
 		defer close(r.ended)
 		defer release()
@@ -213,17 +213,13 @@ func (r *Recorder) End() time.Time {
 func (r *Recorder) SetBases(of changes.Tail) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if isCurrentChain := of.Until.After(r.notBefore); isCurrentChain {
-		// The copies let the caller's listing be freed.
-		r.bases = changes.Bases{Base: cmp.Or(copyOf(of.Base), r.bases.Base), Ahead: copyOf(of.Ahead)}
+	if isCurrentChain := r.continuesTail || of.Until.After(r.notBefore); !isCurrentChain {
+		return
 	}
-}
-
-func copyOf(m *snapshot.Meta) *snapshot.Meta {
-	if m == nil {
-		return nil
+	r.bases.Ahead = of.Ahead
+	if of.Base != nil {
+		r.bases.Base = new(*of.Base) // A copy lets the caller's listing be freed.
 	}
-	return new(*m)
 }
 
 // Changed receives a value after each round of uploads, and after a gap.

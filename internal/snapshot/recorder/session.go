@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,9 +34,8 @@ type session struct {
 	sum      snapshot.EventSum
 	// signed is the signature that sum must have if the chain has no sum of its own, or is empty.
 	signed string
-	// ahead is a snapshot from before the session whose last revision the chain has yet to record, or nil. aheadSum is that
-	// of the revision's events so far.
-	ahead    *snapshot.Meta
+	// ahead has the revisions of earlier snapshots that the chain has yet to record. aheadSum is that of the first one's events so far.
+	ahead    []changes.SignedRevision
 	aheadSum snapshot.EventSum
 	// awaited is the revision that etcd had at the time asked, until it has been received.
 	awaited int64
@@ -201,13 +201,13 @@ func (s *session) expectBaseEvents() bool {
 	return s.signed != "" || s.end.Revision == 1 || isAtBase && s.config.HasUniqueID
 }
 
-// expectAhead keeps the snapshot that is ahead of the chain if the session has to compare it. The cluster may have been replaced
-// since that snapshot, by one that has the chain's last revision too.
+// expectAhead selects the snapshots that the session has to compare. The cluster may have been replaced since such a snapshot, by
+// one that has the chain's last revision too.
 func (s *session) expectAhead(revision int64, isNewChain bool) error {
-	switch m := s.ahead; {
-	case m == nil, isNewChain, m.Revision <= s.end.Revision, m.Lineage == nil, m.Lineage.Events == "":
-		s.ahead = nil
-	case revision < m.Revision:
+	s.ahead = slices.DeleteFunc(slices.Clone(s.ahead), func(ahead changes.SignedRevision) bool {
+		return isNewChain || ahead.Revision <= s.end.Revision || snapshot.IsRestoredSince(s.end.Revision, ahead.Revision)
+	})
+	if len(s.ahead) > 0 && revision < s.ahead[len(s.ahead)-1].Revision {
 		return errSetBack
 	}
 	return nil
@@ -215,16 +215,17 @@ func (s *session) expectAhead(revision int64, isNewChain bool) error {
 
 // compareAhead takes the next event, or nil at the end of a response. It fails before a differing revision becomes part of the chain.
 func (s *session) compareAhead(e *etcd.Event) error {
-	switch {
-	case s.ahead == nil:
-	case e != nil && e.ModRevision == s.ahead.Revision:
+	if len(s.ahead) > 0 && s.aheadSum != (snapshot.EventSum{}) && (e == nil || e.ModRevision != s.ahead[0].Revision) {
+		for ended := s.ahead[0].Revision; len(s.ahead) > 0 && s.ahead[0].Revision == ended; s.ahead = s.ahead[1:] {
+			if !s.config.Archive.Key.HasSignedEvents(s.ahead[0].Events, s.aheadSum) {
+				s.discard() // The earlier revisions may be another cluster's too, and the next snapshot has them.
+				return errDiverged
+			}
+		}
+		s.aheadSum = snapshot.EventSum{}
+	}
+	if len(s.ahead) > 0 && e != nil && e.ModRevision == s.ahead[0].Revision {
 		return changes.AddEvent(&s.aheadSum, protoOf(*e))
-	case s.aheadSum == (snapshot.EventSum{}):
-	case s.config.Archive.Key.HasSignedEvents(s.ahead.Lineage.Events, s.aheadSum):
-		s.ahead = nil
-	default:
-		s.discard() // The earlier revisions may be another cluster's too, and the next snapshot has them.
-		return errDiverged
 	}
 	return nil
 }

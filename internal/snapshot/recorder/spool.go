@@ -44,6 +44,8 @@ type spool struct {
 	// leasesLost is the revision up to which lifetimes may be neither recorded nor queued, or 0.
 	leasesLost int64
 	bases      changes.Bases
+	// continuesTail is set until the chain of Config.Tail has ended.
+	continuesTail bool
 	// tailUsed is set once Config.Tail has no use any more.
 	tailUsed bool
 	open     *file
@@ -276,7 +278,7 @@ func (r *Recorder) endChain(why error) {
 	}
 	// The next chain gets a new base, and may be of a cluster with lower revisions.
 	r.state.Access, r.accessChecked = snapshot.Access{}, changes.Position{}
-	r.state.LeasesMissed, r.leasesLost, r.bases = 0, 0, changes.Bases{}
+	r.state.LeasesMissed, r.leasesLost, r.bases, r.continuesTail = 0, 0, changes.Bases{}, false
 	r.end, r.endedAt, r.tailUsed, r.catchUpTo, r.current = changes.Position{}, time.Time{}, true, 0, time.Time{}
 	if why != nil {
 		r.state.Gaps++

@@ -56,18 +56,12 @@ func (c *Chain) MayFollow(m *snapshot.Meta, t *Timeline) bool {
 	return wasRecording || !t.IsSiblingOf(c.Timeline)
 }
 
-// LeadsTo reports whether a snapshot and the chain give the revision last, which a segment has brought by the time reached.
-func (c *Chain) LeadsTo(m *snapshot.Meta, last int64, reached time.Time) bool {
-	return (revisionOf(m) == last || revisionOf(m) < last && !isTakenAfter(m, reached)) && c.HasBase(m)
-}
-
-// isTakenAfter reports whether a snapshot was begun after the end of a segment with its source. If the snapshot has the lower
-// revision, somebody has set etcd back.
-func isTakenAfter(m *snapshot.Meta, until time.Time) bool {
-	if m.Lineage == nil {
-		return seemsTakenAfter(m, until)
-	}
-	return !until.After(m.Lineage.Recorded)
+// LeadsTo reports whether a snapshot and the chain give the revision last. The segment that has brought that revision ends at
+// reached, and the idle ones after it end at until.
+func (c *Chain) LeadsTo(m *snapshot.Meta, last int64, reached, until time.Time) bool {
+	// If a later snapshot has a lower revision, somebody has set etcd back.
+	isLater := m.Lineage == nil && seemsTakenAfter(m, until) || m.Lineage != nil && !reached.After(m.Lineage.Recorded)
+	return (revisionOf(m) == last || revisionOf(m) < last && !isLater) && c.HasBase(m)
 }
 
 // newestBase returns nil if no snapshot of a timeline leads to the chain's end.
@@ -76,7 +70,7 @@ func (c *Chain) newestBase(t *Timeline) *snapshot.Meta {
 		if isSound(m) && revisionOf(m) < c.After {
 			break
 		}
-		if c.LeadsTo(m, c.Last, c.Reached) {
+		if c.LeadsTo(m, c.Last, c.Reached, c.Until) {
 			return m
 		}
 	}

@@ -137,5 +137,11 @@ func (s *Set) continuedTimeline(c snapshot.Continued) *Timeline {
 	if t := s.Of(c.Snapshot); t != nil {
 		return t
 	}
-	return s.byStart[c.Start]
+	// Several timelines can have one start, such as the two Etcds of a move.
+	for _, t := range slices.Backward(s.all) {
+		if t.start != nil && t.start.Sequence == c.Start && t.Last.Revision <= c.Revision {
+			return t
+		}
+	}
+	return nil
 }

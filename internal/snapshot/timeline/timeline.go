@@ -96,8 +96,6 @@ type Set struct {
 	byID   map[ID][]*Timeline
 	byUID  map[string][]*Timeline
 	byName map[string]place
-	// byStart has the timelines with a recorded start, by its sequence.
-	byStart map[int64]*Timeline
 	// chains is sorted by Until.
 	chains []*Chain
 }
@@ -109,9 +107,7 @@ type place struct {
 }
 
 func newSet(snapshots int) *Set {
-	return &Set{
-		byID: map[ID][]*Timeline{}, byUID: map[string][]*Timeline{}, byName: make(map[string]place, snapshots), byStart: map[int64]*Timeline{},
-	}
+	return &Set{byID: map[ID][]*Timeline{}, byUID: map[string][]*Timeline{}, byName: make(map[string]place, snapshots)}
 }
 
 // Build arranges records.
@@ -161,7 +157,6 @@ func (s *Set) addSnapshot(m *snapshot.Meta, position int, sequence int64) {
 	}
 	if l := m.Lineage; l != nil {
 		t.start, t.continues, t.begin = &l.Start, l.Continues, l.Start.Sequence
-		s.byStart[l.Start.Sequence] = t
 	} else {
 		t.extendBack(m.Time)
 	}
