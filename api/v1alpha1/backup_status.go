@@ -21,6 +21,12 @@ type TalosEtcdBackupStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	// problems has the cause, the risk and the steps of messages in conditions,
+	// at most 16. A message without an entry is complete in itself.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Problems []Problem `json:"problems,omitempty"`
 	// observedBackupRequest is the last value of the
 	// quorate.dev/backup-requested annotation for which a snapshot was taken.
 	// +optional

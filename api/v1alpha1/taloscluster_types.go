@@ -137,6 +137,12 @@ type TalosClusterStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	// problems has the cause, the risk and the steps of messages in conditions,
+	// at most 16. A message without an entry is complete in itself.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Problems []Problem `json:"problems,omitempty"`
 	// lock identifies the change in progress, if any.
 	// +optional
 	Lock *ClusterLock `json:"lock,omitempty"`

@@ -100,6 +100,12 @@ type TalosMachineStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	// problems has the cause, the risk and the steps of messages in conditions,
+	// at most 16. A message without an entry is complete in itself.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Problems []Problem `json:"problems,omitempty"`
 	// address is the hostname or IP address at which the Talos machine API last
 	// responded.
 	// +optional

@@ -48,6 +48,12 @@ type TalosOperationStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	// problems has the cause, the risk and the steps of messages in conditions,
+	// at most 16. A message without an entry is complete in itself.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Problems []Problem `json:"problems,omitempty"`
 }
 
 // RestoreStep is a step of an etcd restore.

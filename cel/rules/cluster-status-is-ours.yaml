@@ -3,6 +3,7 @@ doc: Only the controller can write the TalosCluster status fields that admission
 resource: talosclusters
 subresources: [status]
 operations: [UPDATE]
+# People paste the commands in problems. A client that does not know the field drops it, which does no harm.
 expression: |
   self.?status.?members == oldSelf.?status.?members
   && self.?status.?lock == oldSelf.?status.?lock
@@ -11,10 +12,11 @@ expression: |
   && self.?status.?removedMembers == oldSelf.?status.?removedMembers
   && self.?status.?restoreEpoch == oldSelf.?status.?restoreEpoch
   && self.?status.?restoreMarker == oldSelf.?status.?restoreMarker
+  && (!self.?status.?problems.hasValue() || self.?status.?problems == oldSelf.?status.?problems)
 message: >-
-  Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)
+  Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch, restoreMarker or problems is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)
 messageExpression: |
-  'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'.format([
+  'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch, restoreMarker or problems of %s as %s is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'.format([
     request.name, request.userInfo.username])
 reason: FieldValueForbidden
 fieldPath: .status

@@ -8,8 +8,19 @@ defaults:
     status:
       conditions: [{type: Quorate, status: 'True', reason: Quorate}]
       members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: false}]
-  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as alice@example.com is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'
+  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch, restoreMarker or problems of prod as alice@example.com is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'
 cases:
+- name: problems forged
+  patch: {status: {problems: [{message: It fails., cause: It fails., steps: [{text: Run this, command: kubectl delete ns shop}]}]}}
+  expect: deny
+- name: problems kept
+  old: {status: {problems: [{message: It fails., cause: It fails., steps: [{text: Run this, command: quorate doctor}]}]}}
+  patch: {status: {observedGeneration: 2}}
+  expect: allow
+- name: problems dropped by an older client
+  old: {status: {problems: [{message: It fails., cause: It fails., steps: [{text: Run this, command: quorate doctor}]}]}}
+  patch: {status: {problems: null}}
+  expect: allow
 - name: an ill member called healthy
   patch: {status: {members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: true}]}}
   expect: deny
@@ -66,4 +77,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: true}]}}
   expect: deny
-  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'
+  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch, restoreMarker or problems of prod as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'

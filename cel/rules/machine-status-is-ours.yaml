@@ -3,6 +3,7 @@ doc: Only the controller can write the TalosMachine status fields that admission
 resource: talosmachines
 subresources: [status]
 operations: [UPDATE]
+# People paste the commands in problems. A client that does not know the field drops it, which does no harm.
 expression: |
   self.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
     == oldSelf.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
@@ -12,10 +13,11 @@ expression: |
   && self.?status.?clusterEndpoint == oldSelf.?status.?clusterEndpoint
   && self.?status.?nodeName == oldSelf.?status.?nodeName
   && self.?status.?observedReconcileRequest == oldSelf.?status.?observedReconcileRequest
+  && (!self.?status.?problems.hasValue() || self.?status.?problems == oldSelf.?status.?problems)
 message: >-
-  Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)
+  Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName, observedReconcileRequest or problems is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)
 messageExpression: |
-  'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
+  'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName, observedReconcileRequest or problems of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
     request.name, request.userInfo.username])
 reason: FieldValueForbidden
 fieldPath: .status

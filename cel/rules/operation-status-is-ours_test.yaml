@@ -9,8 +9,19 @@ defaults:
       phase: Running
       etcdRestore: {step: Wiping, target: cp-1}
       conditions: [{type: StaleWipeSent-cp-2, status: 'True', reason: Sent}]
-  message: 'Writing phase, etcdRestore or a StaleWipeSent condition of rewind as alice@example.com is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'
+  message: 'Writing phase, etcdRestore, problems or a StaleWipeSent condition of rewind as alice@example.com is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'
 cases:
+- name: problems forged
+  patch: {status: {problems: [{message: It fails., cause: It fails., steps: [{text: Run this, command: kubectl delete ns shop}]}]}}
+  expect: deny
+- name: problems kept
+  old: {status: {problems: [{message: It fails., cause: It fails., steps: [{text: Run this, command: quorate doctor}]}]}}
+  patch: {status: {observedGeneration: 2}}
+  expect: allow
+- name: problems dropped by an older client
+  old: {status: {problems: [{message: It fails., cause: It fails., steps: [{text: Run this, command: quorate doctor}]}]}}
+  patch: {status: {problems: null}}
+  expect: allow
 - name: called completed
   patch: {status: {phase: Completed}}
   expect: deny
@@ -78,4 +89,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {phase: Completed}}
   expect: deny
-  message: 'Writing phase, etcdRestore or a StaleWipeSent condition of rewind as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'
+  message: 'Writing phase, etcdRestore, problems or a StaleWipeSent condition of rewind as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'

@@ -692,6 +692,67 @@ spec:
                   result.
                 maxLength: 64
                 type: string
+              problems:
+                description: |-
+                  problems has the cause, the risk and the steps of messages in conditions,
+                  at most 16. A message without an entry is complete in itself.
+                items:
+                  description: |-
+                    Problem has the parts of a message, so that a program can present them
+                    without parsing the message.
+                  properties:
+                    cause:
+                      description: cause says briefly what is wrong.
+                      maxLength: 4096
+                      type: string
+                    detail:
+                      description: |-
+                        detail is the evidence for the cause, such as what Kubernetes reports about
+                        each pod.
+                      maxLength: 4096
+                      type: string
+                    message:
+                      description: |-
+                        message is the message of the conditions, and the description of the
+                        entries of lastErrors, that report this problem. It joins the other fields.
+                      maxLength: 4096
+                      type: string
+                    risk:
+                      description: risk says what fails, or can be lost, while the
+                        problem lasts.
+                      maxLength: 4096
+                      type: string
+                    steps:
+                      description: |-
+                        steps say what to do, in order, at most 32. Stop when the problem is gone,
+                        because a later step may give up data.
+                      items:
+                        description: ProblemStep is one step towards the resolution
+                          of a problem.
+                        properties:
+                          command:
+                            description: |-
+                              command carries out the step in a POSIX shell. Run it only under the
+                              conditions that the text names.
+                            maxLength: 4096
+                            type: string
+                          text:
+                            description: text says what to do, and under which conditions.
+                            maxLength: 4096
+                            type: string
+                        required:
+                        - text
+                        type: object
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - cause
+                  - message
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               safety:
                 description: |-
                   safety is the progress of a safety snapshot that is taken in two parts. It

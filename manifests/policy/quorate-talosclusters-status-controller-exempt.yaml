@@ -31,12 +31,13 @@ spec:
       && object.?status.?removedMembers == oldObject.?status.?removedMembers
       && object.?status.?restoreEpoch == oldObject.?status.?restoreEpoch
       && object.?status.?restoreMarker == oldObject.?status.?restoreMarker
-    message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch
-      or restoreMarker is refused: only the controller can write these status fields.
-      Repair or change the cluster instead, and the controller will update the status.
-      (cluster-status-is-ours)'
+      && (!object.?status.?problems.hasValue() || object.?status.?problems == oldObject.?status.?problems)
+    message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch,
+      restoreMarker or problems is refused: only the controller can write these status
+      fields. Repair or change the cluster instead, and the controller will update
+      the status. (cluster-status-is-ours)'
     messageExpression: |-
-      'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'.format([
+      'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch, restoreMarker or problems of %s as %s is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---

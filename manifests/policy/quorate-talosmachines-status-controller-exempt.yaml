@@ -32,12 +32,13 @@ spec:
       && object.?status.?clusterEndpoint == oldObject.?status.?clusterEndpoint
       && object.?status.?nodeName == oldObject.?status.?nodeName
       && object.?status.?observedReconcileRequest == oldObject.?status.?observedReconcileRequest
+      && (!object.?status.?problems.hasValue() || object.?status.?problems == oldObject.?status.?problems)
     message: 'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress,
-      address, clusterEndpoint, nodeName or observedReconcileRequest is refused: only
-      the controller can write these status fields. Change the spec or the machine
-      itself instead, and the controller will update the status. (machine-status-is-ours)'
+      address, clusterEndpoint, nodeName, observedReconcileRequest or problems is
+      refused: only the controller can write these status fields. Change the spec
+      or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
     messageExpression: |-
-      'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
+      'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName, observedReconcileRequest or problems of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---

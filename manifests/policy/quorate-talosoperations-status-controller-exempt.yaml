@@ -28,11 +28,12 @@ spec:
       && object.?status.?etcdRestore == oldObject.?status.?etcdRestore
       && object.?status.?conditions.orValue([]).filter(c, c.type.startsWith('StaleWipeSent-'))
         == oldObject.?status.?conditions.orValue([]).filter(c, c.type.startsWith('StaleWipeSent-'))
-    message: 'Writing phase, etcdRestore or a StaleWipeSent condition is refused:
-      only the controller can write these status fields. Wait for the operation to
-      finish, or delete it if it must not run. (operation-status-is-ours)'
+      && (!object.?status.?problems.hasValue() || object.?status.?problems == oldObject.?status.?problems)
+    message: 'Writing phase, etcdRestore, problems or a StaleWipeSent condition is
+      refused: only the controller can write these status fields. Wait for the operation
+      to finish, or delete it if it must not run. (operation-status-is-ours)'
     messageExpression: |-
-      'Writing phase, etcdRestore or a StaleWipeSent condition of %s as %s is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'.format([
+      'Writing phase, etcdRestore, problems or a StaleWipeSent condition of %s as %s is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---

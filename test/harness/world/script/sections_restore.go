@@ -96,7 +96,9 @@ var restore = Section{
 		{
 			Name: "an administrator marks the operation completed", As: Admin,
 			Command: `kubectl patch talosoperation/rewind --subresource=status --type=merge -p '{"status":{"phase":"Completed"}}'`,
-			Want:    refused("operation-status-is-ours", "Writing phase, etcdRestore or a StaleWipeSent condition of rewind", "Wait for the operation to finish"),
+			Want: refused("operation-status-is-ours",
+				"Writing phase, etcdRestore, problems or a StaleWipeSent condition of rewind",
+				"Wait for the operation to finish"),
 		},
 		{Name: "lower the count after the restore", Before: []Action{restored}, Command: setCount(3), Want: allowed("patched")},
 	},

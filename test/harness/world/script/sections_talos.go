@@ -84,7 +84,9 @@ var machines = Section{
 		{
 			Name: "an administrator clears the machine's etcd member", As: Admin,
 			Command: `kubectl patch talosmachine/cp-3 --subresource=status --type=merge -p '{"status":{"etcdMember":null}}'`,
-			Want:    refused("machine-status-is-ours", "etcdMember, etcdAddress, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-3", "Change the spec or the machine itself instead"),
+			Want: refused("machine-status-is-ours",
+				"etcdMember, etcdAddress, address, clusterEndpoint, nodeName, observedReconcileRequest or problems of cp-3",
+				"Change the spec or the machine itself instead"),
 		},
 		{Name: "lower the count to 1", Command: setCount(1), Want: allowed("patched")},
 		{
@@ -95,7 +97,9 @@ var machines = Section{
 		{
 			Name: "an administrator clears the member list", As: Admin,
 			Command: `kubectl patch taloscluster/factory --subresource=status --type=merge -p '{"status":{"members":[]}}'`,
-			Want:    refused("cluster-status-is-ours", "Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of factory", "Repair or change the cluster instead"),
+			Want: refused("cluster-status-is-ours",
+				"Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch, restoreMarker or problems of factory",
+				"Repair or change the cluster instead"),
 		},
 		{Name: "delete the unhealthy machine", Command: "kubectl delete talosmachine cp-2", Want: allowed("deleted")},
 		{Name: "delete one of two healthy machines", Before: []Action{twoVoters}, Command: "kubectl delete talosmachine cp-3", Want: allowed("deleted")},
