@@ -13,7 +13,7 @@ import (
 
 // notAzure returns the error for a successful response that lacks what Azure always sends.
 func (a *azure) notAzure() error {
-	return explain(ErrSettings, "the response is not from Azure Blob Storage; check %s", a.options.names().azureAddress)
+	return explain(ErrSettings, "the response is not from Azure Blob Storage; check %s", a.options.names().AzureAddress)
 }
 
 var azureCode = regexp.MustCompile(`^\w{1,64}$`)
@@ -36,7 +36,7 @@ func (a *azure) classify(err error) error {
 	denied := status == http.StatusUnauthorized || status == http.StatusForbidden
 	switch {
 	case code == bloberror.ContainerNotFound, code == bloberror.ContainerBeingDeleted:
-		return explain(ErrSettings, "container %s does not exist; create it or correct %s", a.options.Bucket, a.options.names().bucket)
+		return explain(ErrSettings, "container %s does not exist; create it or correct %s", a.options.Bucket, a.options.names().Bucket)
 	case code == bloberror.BlobNotFound:
 		return fmt.Errorf("%w (%s)", ErrNotFound, code)
 	case code == bloberror.BlobAlreadyExists, code == bloberror.ConditionNotMet:
@@ -49,7 +49,7 @@ func (a *azure) classify(err error) error {
 		return explain(ErrSettings, "the store responded with %s; a container's name has 3 to 63 lowercase letters, digits and dashes", text)
 	case code == bloberror.InvalidURI:
 		return explain(ErrSettings, "the store responded with %s; %s must be the URL of the storage account, without the container",
-			text, a.options.names().endpoint)
+			text, a.options.names().Endpoint)
 	case code == "KeyBasedAuthenticationNotPermitted":
 		return explain(ErrDenied, "%s: the storage account does not allow access with a key", text)
 	case denied && a.key == nil:
@@ -61,7 +61,7 @@ func (a *azure) classify(err error) error {
 	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
 		return explain(ErrUnreachable, "the store responded with %s", text)
 	case status == http.StatusNotFound || status < http.StatusBadRequest:
-		return explain(ErrSettings, "the store responded with %s; check %s", text, a.options.names().azureAddress)
+		return explain(ErrSettings, "the store responded with %s; check %s", text, a.options.names().AzureAddress)
 	}
 	return explain(ErrRefused, "the store responded with %s", text)
 }

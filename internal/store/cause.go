@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
@@ -36,24 +38,26 @@ func explain(kind error, format string, args ...any) error {
 // networkCause classifies a transport error. A closed port and a port that speaks another protocol
 // share one cause on purpose: otherwise anyone who may create a backup could use its status to
 // find out which ports are open to the manager. See dial.Fault.
-func (n *settingNames) networkCause(err error) string {
+func networkCause(err error, n *setting.Names) string {
 	switch cause := dial.CauseOf(err); {
 	case cause.IsTLS():
-		return "the store's TLS certificate is not trusted; check that it is valid for this host, and " + n.addCA
+		return "the store's TLS certificate is not trusted; check that it is valid for this host, and " + n.AddCA
 	case cause.IsLocal():
 		return string(cause)
 	case errors.Is(err, errProxied):
 		return "the connection through the proxy failed; check the proxy's URL and password, and that the proxy allows and can reach " +
-			n.endpoint
+			n.Endpoint
 	case cause == dial.FailedLookup:
-		return "the host name cannot be resolved; check " + n.endpoint + " and " + n.dns
-	case cause == dial.Timeout, errors.Is(err, errSilent):
-		return n.timeoutCause()
+		return "the host name cannot be resolved; check " + n.Endpoint + " and " + n.DNS
+	case isTimeout(err):
+		return "the request timed out; check that the store is running and that no " + n.Blocked
 	}
 	return "the connection was refused, or closed without a valid response; " +
-		"check that the store is running and that " + n.endpoint + " has the right scheme and port"
+		"check that the store is running and that " + n.Endpoint + " has the right scheme and port"
 }
 
-func (n *settingNames) timeoutCause() string {
-	return "the request timed out; check that the store is running and that no " + n.blocked
+func isTimeout(err error) bool {
+	return !errors.Is(err, errProxied) && (dial.CauseOf(err) == dial.Timeout || errors.Is(err, errSilent))
 }
+
+func (o Options) names() *setting.Names { return cmp.Or(o.Names, &setting.Spec) }

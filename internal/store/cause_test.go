@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
@@ -44,7 +45,7 @@ func TestCauseOfTransportErrors(t *testing.T) {
 		if got := Cause(err); got != c.want || !errors.Is(err, ErrUnreachable) {
 			t.Errorf("the cause of %q is %q, want %q", err, got, c.want)
 		}
-		ofCommand := Cause((&bucket{options: Options{IsFromFlags: true}}).classify(c.err))
+		ofCommand := Cause((&bucket{options: Options{Names: &setting.Flags}}).classify(c.err))
 		if ofCommand == "" || regexp.MustCompile(`spec\.|Secret|NetworkPolicy`).MatchString(ofCommand) {
 			t.Errorf("for a command, the cause of %q is %q", err, ofCommand)
 		}

@@ -64,7 +64,7 @@ func checkLink(ctx context.Context, s Store, name, remedy string) error {
 		return explain(ErrRefused, "the response was %w; %s; also %s", status, routeRemedy, remedy)
 	case routeRemedy != "":
 		kind := ErrRefused
-		if link.Proxy != "" && Cause(err) == specNames.timeoutCause() { // Without a proxy, a timeout is what a firewall looks like.
+		if link.Proxy != "" && isTimeout(err) { // Without a proxy, a timeout is what a firewall looks like.
 			kind = ErrUnreachable
 		}
 		return explained{fmt.Errorf("%w: %s", kind, err.Error()), cmp.Or(Cause(err), "the store cannot be reached") + "; " + routeRemedy}

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
@@ -88,7 +89,7 @@ func (l Link) open(ctx context.Context, through route) (io.ReadCloser, error) {
 	}
 	answer, err := client.Do(request)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return nil, explained{fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(failed.Err)), Cause(unanswered(failed.Err, &specNames))}
+		return nil, explained{fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(failed.Err)), Cause(unanswered(failed.Err, &setting.Spec))}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)

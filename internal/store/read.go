@@ -8,6 +8,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/base/pause"
 )
@@ -69,7 +70,7 @@ type download struct {
 	// rest opens that version of the object at an offset, and returns how many bytes follow.
 	rest    func(offset int64) (io.ReadCloser, int64, error)
 	backoff time.Duration
-	names   *settingNames
+	names   *setting.Names
 	info    Info
 	body    io.ReadCloser
 	read    int64

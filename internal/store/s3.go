@@ -21,6 +21,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
@@ -60,8 +61,8 @@ type Options struct {
 	Attempts int
 	// Backoff is the longest pause between two attempts; 0 is 5 s.
 	Backoff time.Duration
-	// IsFromFlags makes errors name a command's flags instead of a resource's fields.
-	IsFromFlags bool `json:"-"`
+	// Names are those that errors use for the settings. The default is setting.Spec.
+	Names *setting.Names `json:"-"`
 }
 
 const (

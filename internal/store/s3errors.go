@@ -13,6 +13,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
@@ -51,10 +52,10 @@ func (b *bucket) classifyWrite(err error) error {
 	if !ok || said.ErrorCode() != codeDenied || !errors.Is(err, ErrDenied) {
 		return err
 	}
-	hint := "if the bucket requires server-side encryption, set " + b.options.names().encryption
+	hint := "if the bucket requires server-side encryption, set " + b.options.names().Encryption
 	switch b.options.ServerSideEncryption {
 	case v1alpha1.EncryptionAES256:
-		hint = "if the bucket requires a KMS key, set " + b.options.names().encryption + " to aws:kms"
+		hint = "if the bucket requires a KMS key, set " + b.options.names().Encryption + " to aws:kms"
 	case v1alpha1.EncryptionKMS:
 		hint = "check that the bucket allows the KMS key, and that the credentials have kms:GenerateDataKey and kms:Decrypt"
 	}
@@ -74,7 +75,7 @@ func (b *bucket) classify(err error) error {
 	if errors.As(err, &said) {
 		if region := regionOf(err, said); region != "" && region != b.options.Region {
 			return explain(ErrSettings, "bucket %s is in region %s, not in %s; set %s to %[2]s",
-				b.bucket, region, b.options.Region, b.options.names().region)
+				b.bucket, region, b.options.Region, b.options.names().Region)
 		}
 		return b.answered(said, statusOf(err))
 	}
@@ -121,11 +122,11 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 	case code == codeNoBucket:
 		return explain(ErrSettings, "bucket %s does not exist; create it or correct the bucket name", b.bucket)
 	case slices.Contains(hostStyleAlone, code):
-		return explain(ErrSettings, "the store requires virtual-hosted-style URLs (%s); set %s", code, b.options.names().hostStyle)
+		return explain(ErrSettings, "the store requires virtual-hosted-style URLs (%s); set %s", code, b.options.names().HostStyle)
 	case slices.Contains(outOfDate, code):
 		return explain(ErrDenied, "the session token has expired or does not belong to the access key (%s); renew both", code)
 	case isMisplaced(said, status):
-		return explain(ErrSettings, "bucket %s is not served by this endpoint (%s); check %s", b.bucket, text, b.options.names().s3Address)
+		return explain(ErrSettings, "bucket %s is not served by this endpoint (%s); check %s", b.bucket, text, b.options.names().S3Address)
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return explain(ErrDenied, "%s", text)
 	case slices.Contains(absent, code):
@@ -150,15 +151,15 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 }
 
 // unanswered judges what kept the store from answering.
-func unanswered(err error, names *settingNames) error {
+func unanswered(err error, names *setting.Names) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
 	case dial.CauseOf(err).IsTLS():
 		const untrusted = "the store's certificate is not trusted (provide the CA that signed it)"
-		return explained{fmt.Errorf("%w: %s: %w", ErrUnreachable, untrusted, dial.Fault(innermost(err))), names.networkCause(err)}
+		return explained{fmt.Errorf("%w: %s: %w", ErrUnreachable, untrusted, dial.Fault(innermost(err))), networkCause(err, names)}
 	}
-	return explained{fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(innermost(err))), names.networkCause(err)}
+	return explained{fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(innermost(err))), networkCause(err, names)}
 }
 
 // innermost drops what the client puts around an error of the network: numbers of

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -103,7 +104,7 @@ func (f *StoreFlags) Open() (store.Store, error) {
 		return folderAt(f.Location)
 	}
 	options := store.Options{Provider: at.Provider, Endpoint: at.Endpoint, HostStyle: f.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
-		ServerSideEncryption: f.Encryption, KMSKeyID: f.KMSKeyID, IsFromFlags: true}
+		ServerSideEncryption: f.Encryption, KMSKeyID: f.KMSKeyID, Names: &setting.Flags}
 	var caFile string
 	if at.Provider == v1alpha1.ProviderAzure {
 		options.AccountName, options.AccountKey, caFile = os.Getenv("AZURE_STORAGE_ACCOUNT"), os.Getenv("AZURE_STORAGE_KEY"), f.AzureCA
