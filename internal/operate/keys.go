@@ -126,7 +126,7 @@ func (p *KeysPlan) count(ctx context.Context, kube client.Client, show func(line
 	case op.Status.Phase == v1alpha1.PhasePaused && strings.Contains(op.Status.Message, v1alpha1.RestoreKeysMarker):
 		p.Blocked = tooOldForKeys
 	case op.Status.Phase == v1alpha1.PhasePaused:
-		p.Blocked = strings.TrimSuffix(op.Status.Message, " "+guard.WillNotResume)
+		p.Blocked = op.Status.Message
 	case ctx.Err() != nil:
 		return errors.New("interrupted; nothing was changed")
 	case err != nil:

@@ -253,7 +253,10 @@ func (j *job) conclude(ctx context.Context, cause error) (waits bool, _ error) {
 	if counts.Created+counts.Overwritten > 0 && !j.spec.DryRun {
 		why += " The keys that were written stay (" + summary(counts) + ")."
 	}
-	return false, j.report(ctx, v1alpha1.PhasePaused, why+" "+guard.WillNotResume)
+	if j.spec == nil || !j.spec.DryRun { // The command shows a dry run's message as the obstacle of its plan, and deletes the operation.
+		why += " " + guard.WillNotResume
+	}
+	return false, j.report(ctx, v1alpha1.PhasePaused, why)
 }
 
 func (j *job) mayWait(handled int64) bool {
