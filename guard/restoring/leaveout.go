@@ -167,9 +167,19 @@ func WipeCommand(host string, volumes ...string) string {
 	return shell.Command("talosctl", "-n", host, "reset", "--graceful=false", "--reboot", "--system-labels-to-wipe", strings.Join(labels, ","))
 }
 
-// WipeAdvice tells how to wipe a node whose volumes are unknown. Wiping only EPHEMERAL would reboot a node that has an
+// WipeSteps wipe a node whose volumes are unknown. Wiping only EPHEMERAL would reboot a node that has an
 // ETCD partition with its old data, and Talos fails a reset that names a partition which the node does not have.
+func WipeSteps(host string) []v1alpha1.ProblemStep {
+	return []v1alpha1.ProblemStep{
+		{Text: "Before such a wipe, list the node's volumes", Command: shell.Command("talosctl", "-n", host, "get", "volumestatus")},
+		{Text: "If ETCD is listed as a partition, wipe the node", Command: WipeCommand(host, "ETCD")},
+		{Text: "If ETCD is no partition, wipe the node", Command: WipeCommand(host)},
+	}
+}
+
+// WipeAdvice has the commands of WipeSteps in two sentences.
 func WipeAdvice(host string) string {
+	steps := WipeSteps(host)
 	return fmt.Sprintf("If `%s` lists ETCD as a partition, run `%s`. Otherwise, run `%s`.",
-		shell.Command("talosctl", "-n", host, "get", "volumestatus"), WipeCommand(host, "ETCD"), WipeCommand(host))
+		steps[0].Command, steps[1].Command, steps[2].Command)
 }

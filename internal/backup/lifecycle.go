@@ -38,49 +38,58 @@ func (l Lifecycle) HasExpired(written, now time.Time) bool {
 	return l.IsSet() && !now.Before(l.Expiry(written))
 }
 
-// Conflict says why the rule does not fit the spec, or returns "". Admission refuses the same
+// Conflict says why the rule does not fit the spec, or is zero. Admission refuses the same
 // for simple schedules, but CEL cannot evaluate a cron expression. The schedule is followed from since on.
-func (l Lifecycle) Conflict(policy Policy, since time.Time, stored int, names Names) string {
+func (l Lifecycle) Conflict(policy Policy, since time.Time, stored int, names Names) (none v1alpha1.Problem) {
 	due, err := snapshot.ParseSchedule(policy.Schedule)
 	if err != nil {
-		return "" // Ready reports the schedule.
+		return none // Ready reports the schedule.
 	}
 	scheduled, longestGap := 0, time.Duration(0)
 	for at := since; scheduled <= maxUnpruned; scheduled++ {
 		next, err := due(at)
 		if err != nil {
-			return ""
+			return none
 		}
 		longestGap, at = max(longestGap, next.Sub(at)), next
 		if at.Sub(since) > time.Duration(l) {
 			break
 		}
 	}
-	longerRule := "or raise the rule's age and " + names.LifecycleDays + "."
+	longerRule := "or raise the rule's age and " + names.LifecycleDays
 	rule := fmt.Sprintf("The bucket's lifecycle rule deletes objects after %d days", policy.LifecycleExpirationDays)
 	switch retained := max(policy.Retention, policy.Keep.Daily, policy.Keep.Weekly, policy.Keep.Monthly); {
 	case max(scheduled, stored) > maxUnpruned:
-		return fmt.Sprintf("%s, which lets more than %d snapshots accumulate, so that the oldest may not be listed. The store has %d. "+
-			"Check that the rule works. Take snapshots less often, or lower the rule's age and %s.", rule, maxUnpruned, stored, names.LifecycleDays)
+		return v1alpha1.Problem{
+			Cause: fmt.Sprintf("%s, which lets more than %d snapshots accumulate, so that the oldest may not be listed. The store has %d.",
+				rule, maxUnpruned, stored),
+			Steps: conditions.Do("Check that the rule works", "Take snapshots less often, or lower the rule's age and "+names.LifecycleDays),
+		}
 	case scheduled < int(retained):
-		return fmt.Sprintf("%s, which leaves %d of the %d snapshots to retain. Lower %s and %s, %s",
-			rule, scheduled, retained, names.Retention, names.Keep, longerRule)
+		return v1alpha1.Problem{
+			Cause: fmt.Sprintf("%s, which leaves %d of the %d snapshots to retain.", rule, scheduled, retained),
+			Steps: conditions.Do(fmt.Sprintf("Lower %s and %s, %s", names.Retention, names.Keep, longerRule)),
+		}
 	case policy.Continuous != nil && policy.window()+longestGap > time.Duration(l):
-		return fmt.Sprintf("%s, but the window needs a snapshot from up to %s before its start. Shorten %s, %s",
-			rule, longestGap, names.Window, longerRule)
-	}
-	return ""
-}
-
-// Overdue says that the rule does not work, or returns "".
-func (l Lifecycle) Overdue(entries []Entry, now time.Time, names Names) string {
-	for _, e := range slices.Backward(entries) {
-		if written := e.MetaObject.Modified; !written.IsZero() && l.HasExpired(written, now.Add(-expiryDelay)) {
-			return fmt.Sprintf("Snapshot %s is still in the store, more than a week after %s. "+
-				"Check that the bucket has a lifecycle rule with that age for the backup's prefix.", e.Name, names.LifecycleDays)
+		return v1alpha1.Problem{
+			Cause: fmt.Sprintf("%s, but the window needs a snapshot from up to %s before its start.", rule, longestGap),
+			Steps: conditions.Do(fmt.Sprintf("Shorten %s, %s", names.Window, longerRule)),
 		}
 	}
-	return ""
+	return none
+}
+
+// Overdue says that the rule does not work, or is zero.
+func (l Lifecycle) Overdue(entries []Entry, now time.Time, names Names) (none v1alpha1.Problem) {
+	for _, e := range slices.Backward(entries) {
+		if written := e.MetaObject.Modified; !written.IsZero() && l.HasExpired(written, now.Add(-expiryDelay)) {
+			return v1alpha1.Problem{
+				Cause: fmt.Sprintf("Snapshot %s is still in the store, more than a week after %s.", e.Name, names.LifecycleDays),
+				Steps: conditions.Do("Check that the bucket has a lifecycle rule with that age for the backup's prefix"),
+			}
+		}
+	}
+	return none
 }
 
 // Expiring returns the snapshots that pruning would keep and that the rule deletes soon, oldest first. It needs only

@@ -8,6 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup/setting"
+	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 func TestImportsAndEarlierEtcdsAreReportedBeforeTheyExpire(t *testing.T) {
@@ -42,7 +44,8 @@ func TestLifecycleConflicts(t *testing.T) {
 		{"0 3 * * 1-5", 3, 1, 0, "up to 72h"},
 	} {
 		spec := Policy{Schedule: c.schedule, Retention: c.retention, LifecycleExpirationDays: c.days, Continuous: &v1alpha1.ContinuousBackup{}}
-		if got := spec.Lifecycle().Conflict(spec, start, c.stored, SpecNames); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		got := conditions.Describe(spec.Lifecycle().Conflict(spec, start, c.stored, setting.Spec))
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

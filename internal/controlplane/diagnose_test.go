@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/quorate/quorate/internal/base/conditions"
 	netdial "github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/etcd"
 )
@@ -31,7 +32,7 @@ func TestDiagnoseView(t *testing.T) {
 		"forbidden address": {forbidden, "Cannot list the etcd members: " + forbidden.Error() + "."},
 		"no control plane":  {ErrNoControlPlane, "Cannot list the etcd members: the cluster has no approved control plane TalosMachine."},
 	} {
-		if got := DiagnoseView(tt.err); got != tt.want {
+		if got := conditions.Describe(DiagnoseView(tt.err)); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 func (w *world) key() *snapshot.Key {
@@ -89,9 +90,13 @@ func TestOldSnapshotPassedOffAsANewOne(t *testing.T) {
 	w.to(12, 40)
 	w.reconcile()
 	w.lists(noon)
-	const text = "The store contains untrusted snapshots " + forged + ", which Quorate does not list, count or delete (" + forged + ": the snapshot's origin cannot be verified: its signature is invalid). " +
-		"Check who has write access to the store and delete them, or put the earlier secrets bundle back if you have replaced it, or restore a snapshot that you trust by name with --allow-unsigned."
+	const text = "The store contains untrusted snapshots, which Quorate does not list, count or delete: " + forged + " (" + forged +
+		": the snapshot's origin cannot be verified: its signature is invalid). " +
+		"(1) If you have replaced the secrets bundle, put the earlier secrets bundle back. " +
+		"(2) If you need a snapshot that you trust, restore it by name with --allow-unsigned. " +
+		"(3) Otherwise, check who has write access to the store and delete them."
 	w.is(v1alpha1.ConditionSnapshotsUnproved, metav1.ConditionTrue, v1alpha1.ReasonChangedInStore, text)
+	statusscreen.Check(t, statusscreen.OfTalos(w.backup()), "kubectl describe talosetcdbackup/nightly", "3. Otherwise, check who has")
 	if got := w.took(); !slices.Equal(got, []string{"Warning SnapshotsUnproved: " + text}) {
 		t.Errorf("told %q", got)
 	}
@@ -148,7 +153,8 @@ func TestSnapshotsOfAnOlderVersion(t *testing.T) {
 	w.to(14, 30)
 	w.reconcile()
 	w.lists("etcd-20300102T143000Z.snapshot.age", noon)
-	if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsUnproved); c == nil || !strings.Contains(c.Message, two+", "+one+", "+added+", which Quorate does not list") {
+	c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsUnproved)
+	if c == nil || !strings.Contains(c.Message, two+", "+one+", "+added+" (") {
 		t.Errorf("got %+v", c)
 	}
 }
@@ -176,7 +182,8 @@ func TestSnapshotsVanish(t *testing.T) {
 	w.unstore(metaOf(two))
 	w.to(14, 20)
 	w.reconcile()
-	const text = "The store has lost snapshots " + two + ", which Quorate did not delete; the latest remaining snapshot is " + one + ". Check the bucket's lifecycle rules and who has write access."
+	const text = "The store has lost snapshots that Quorate did not delete: " + two + ". The latest remaining snapshot is " + one +
+		". Check the bucket's lifecycle rules and who has write access."
 	w.is(v1alpha1.ConditionSnapshotsVanished, metav1.ConditionTrue, v1alpha1.ReasonRemovedFromStore, text)
 	told := w.took()
 	if !slices.Contains(told, "Warning SnapshotsVanished: "+text) {
@@ -199,7 +206,7 @@ func TestUnprovedTextIsShort(t *testing.T) {
 		all = append(all, backup.Untrusted{Name: snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), Why: snapshot.ErrSignature})
 	}
 	text := newWorld(t).report(backup.Catalog{Untrusted: all}).Condition(v1alpha1.ConditionSnapshotsUnproved).Message
-	if !strings.Contains(text, " and 995 more, which Quorate does not list") || len(text) > 700 {
+	if !strings.Contains(text, " and 995 more (") || len(text) > 700 {
 		t.Errorf("got %s", text)
 	}
 }

@@ -15,10 +15,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/backup/external"
+	"github.com/quorate/quorate/internal/backup/health"
 	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/store"
@@ -123,19 +123,22 @@ func (c *externalSubject) report(f frame, catalog *backup.Catalog) {
 	if c.unusable != nil {
 		return
 	}
-	set := func(kind, text string) { setWarning(f, kind, kind, text) }
-	set(v1alpha1.ConditionCertificateExpiring, c.credentials.ExpiryText(c.object.Spec.CredentialsRef.Name, c.reconciler.Clock.Now()))
-	set(v1alpha1.ConditionEndpointsOutdated, c.OutdatedText())
-	set(v1alpha1.ConditionClusterReplaced, c.replacedText(catalog))
+	set := func(kind string, p v1alpha1.Problem) { health.SetWarning(f, kind, kind, p) }
+	set(v1alpha1.ConditionCertificateExpiring, c.credentials.ExpiryProblem(c.object.Spec.CredentialsRef.Name, c.reconciler.Clock.Now()))
+	set(v1alpha1.ConditionEndpointsOutdated, c.OutdatedProblem())
+	set(v1alpha1.ConditionClusterReplaced, c.replacedProblem(catalog))
 }
 
-func (c *externalSubject) replacedText(catalog *backup.Catalog) string {
+func (c *externalSubject) replacedProblem(catalog *backup.Catalog) v1alpha1.Problem {
 	since := c.Since()
 	if len(catalog.EarlierUIDs()) == 0 || c.reconciler.Clock.Since(since) >= replacedFor {
-		return ""
+		return v1alpha1.Problem{}
 	}
-	return fmt.Sprintf("At %s, Quorate found that the cluster was restored, emptied or replaced. It backs up the new data, and keeps all earlier snapshots. To list them, run %s.",
-		conditions.Time(since), shell.Command("quorate", "backup", "list", externalKind+"/"+c.object.Name, "-n", c.object.Namespace))
+	return v1alpha1.Problem{
+		Cause: "At " + conditions.Time(since) + ", Quorate found that the cluster was restored, emptied or replaced. " +
+			"It backs up the new data, and keeps all earlier snapshots.",
+		Steps: conditions.Run("To list them, run", commandFor(c.object, "list")),
+	}
 }
 
 // trackerController follows the members between reconciles, which are rare because each one lists the store.

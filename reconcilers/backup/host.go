@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/backup/health"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
@@ -85,11 +86,11 @@ func settingsOf(b v1alpha1.Backup) engine.Settings {
 		_, recipients = b.Identity()
 	}
 	return engine.Settings{
-		Policy: backup.PolicyOf(b), Names: backup.SpecNames, ID: string(b.GetUID()), Namespace: b.GetNamespace(),
+		Policy: backup.PolicyOf(b), Names: setting.Spec, ID: string(b.GetUID()), Namespace: b.GetNamespace(),
 		Generation: b.GetGeneration(), Created: b.GetCreationTimestamp().Time,
 		Store: store.Describe(at), Destination: fmt.Sprint(at, recipients),
 		Request:         conditions.Request(b, v1alpha1.AnnotationBackupRequested),
-		SnapshotCommand: shell.Command("quorate", "backup", "now", b.GetName(), "-n", b.GetNamespace()),
+		SnapshotCommand: commandFor(b, "now"),
 		RestoreCommand:  func(s timeline.State) string { return restoreCommand(b, s) },
 	}
 }
@@ -142,8 +143,11 @@ func (h *host) reporter() health.Reporter {
 	r, b := h.reconciler, h.backup
 	return health.Reporter{
 		Conditions: h.frame, Status: b.BackupStatus(), Engine: &h.state.engine, Metrics: r.Metrics.of(b), Clock: r.Clock,
-		Kind: kindOf(b), Names: backup.SpecNames, Policy: backup.PolicyOf(b), Created: b.GetCreationTimestamp().Time, Scratch: r.Scratch,
+		Kind: kindOf(b), Names: setting.Spec, Policy: backup.PolicyOf(b), Created: b.GetCreationTimestamp().Time, Scratch: r.Scratch,
 	}
 }
 
-func setWarning(f frame, kind, reason, text string) { health.SetWarning(f, kind, reason, text) }
+// commandFor returns a subcommand of quorate backup. It names the kind, because backups of two kinds may have one name.
+func commandFor(b v1alpha1.Backup, subcommand string) string {
+	return shell.Command("quorate", "backup", subcommand, kindOf(b)+"/"+b.GetName(), "-n", b.GetNamespace())
+}

@@ -93,7 +93,8 @@ func TestStatusSaysWhenAGapEnds(t *testing.T) {
 		w.write(5 * time.Second)
 		w.reconcile()
 		is := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionRecording)
-		if is.Reason != v1alpha1.ReasonAwaitingSnapshot || !strings.Contains(is.Message, "00:00:15") || !strings.Contains(is.Message, "run quorate backup now nightly -n default") {
+		if is.Reason != v1alpha1.ReasonAwaitingSnapshot || !strings.Contains(is.Message, "00:00:15") ||
+			!strings.Contains(is.Message, "quorate backup now talosetcdbackup/nightly -n default") {
 			t.Errorf("%+v", is)
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,8 +11,8 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -30,11 +29,17 @@ const (
 type storeCheck struct {
 	// fingerprint identifies the store and the credentials.
 	fingerprint string
-	// result is the condition RestoreReady.
-	result metav1.Condition
-	at     time.Time
+	result      checkResult
+	at          time.Time
 	// failures counts the checks that have not passed.
 	failures engine.Backoff
+}
+
+// checkResult is the condition RestoreReady.
+type checkResult struct {
+	Status metav1.ConditionStatus
+	Reason string
+	v1alpha1.Problem
 }
 
 // repeatAt returns when the check is due again, or zero. A check that writes is not repeated once it has
@@ -82,7 +87,7 @@ func (c *storeChecker) check(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if result.Status == metav1.ConditionFalse && result.Reason != last.result.Reason {
-			c.Warn(result.Reason, result.Message)
+			c.Warn(result.Reason, c.Explain(result.Problem))
 		}
 		now := c.clock.Now()
 		last = storeCheck{fingerprint, result, now, last.failures.After(now, result.Status == metav1.ConditionTrue)}
@@ -94,7 +99,7 @@ func (c *storeChecker) check(ctx context.Context) error {
 	if writes {
 		c.backup.BackupStatus().ProbedStore = fingerprint
 	}
-	c.SetConditionStatus(v1alpha1.ConditionRestoreReady, last.result.Status, last.result.Reason, last.result.Message)
+	c.SetConditionStatus(v1alpha1.ConditionRestoreReady, last.result.Status, last.result.Reason, c.Explain(last.result.Problem))
 	return nil
 }
 
@@ -123,15 +128,16 @@ func (c *storeChecker) lastCheck(fingerprint string) storeCheck {
 	}
 	result := c.Condition(v1alpha1.ConditionRestoreReady)
 	if result != nil && result.Status != metav1.ConditionUnknown && c.backup.BackupStatus().ProbedStore == fingerprint {
-		return storeCheck{fingerprint: fingerprint, result: *result}
+		p := conditions.FindProblem(c.backup.BackupStatus().Problems, result.Message)
+		return storeCheck{fingerprint: fingerprint, result: checkResult{result.Status, result.Reason, p}}
 	}
 	return storeCheck{}
 }
 
-func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bool) metav1.Condition {
+func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bool) checkResult {
 	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
 	defer cancel()
-	var result metav1.Condition
+	var result checkResult
 	if writes {
 		result = judgeProbe(c.store.Probe(ctx))
 	} else {
@@ -143,28 +149,30 @@ func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bo
 		result = judgeLink(checker.CheckLink(ctx, snapshot.MetaName(name)))
 	}
 	if result.Status != metav1.ConditionTrue {
-		result.Message += " To check again, run " + shell.Command("quorate", "backup", "now", kindOf(c.backup)+"/"+c.backup.GetName(), "-n", c.backup.GetNamespace()) + "."
+		result.Steps = append(result.Steps, conditions.Run("To check again, run", commandFor(c.backup, "now"))...)
 	}
 	return result
 }
 
-func judgeProbe(err error) metav1.Condition {
+func judgeProbe(err error) checkResult {
 	switch {
 	case err == nil:
-		return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonStoreChecked, Message: "The store supports the conditional writes that a restore needs."}
+		return passed("The store supports the conditional writes that a restore needs.")
 	case errors.Is(err, store.ErrImmutable):
-		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonStoreImmutable,
-			Message: "A restore cannot start from this store, because its marker could not be overwritten or deleted. " +
-				"Allow both for the objects etcd-restore* and quorate-probe-*, or restore from a copy in another bucket."}
+		return checkResult{metav1.ConditionFalse, v1alpha1.ReasonStoreImmutable, v1alpha1.Problem{
+			Cause: "A restore cannot start from this store, because its marker could not be overwritten or deleted.",
+			Steps: conditions.Do("Allow both for the objects etcd-restore* and quorate-probe-*, or restore from a copy in another bucket"),
+		}}
 	case errors.Is(err, store.ErrUnconditional):
-		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonNoConditionalWrites,
-			Message: "The store has no conditional writes, so it cannot exclude a second restore. " +
-				"Use another store, or pass --allow-unconditional-store to a live restore and make sure that no other one runs."}
+		return checkResult{metav1.ConditionFalse, v1alpha1.ReasonNoConditionalWrites, v1alpha1.Problem{
+			Cause: "The store has no conditional writes, so it cannot exclude a second restore.",
+			Steps: conditions.Do("Use another store, or pass --allow-unconditional-store to a live restore and make sure that no other one runs"),
+		}}
 	}
 	return unchecked("conditional writes", err)
 }
 
-func judgeLink(err error) metav1.Condition {
+func judgeLink(err error) checkResult {
 	switch {
 	case err == nil:
 		message := "The store accepts the signed links that a restore needs."
@@ -172,19 +180,25 @@ func judgeLink(err error) metav1.Condition {
 			message += " The check used the manager's proxy settings. Unless pods in this namespace can reach the store, " +
 				"set the chart value restorePods (--restore-https-proxy, --restore-http-proxy)."
 		}
-		return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonStoreChecked, Message: message}
+		return passed(message)
 	case engine.IsStoreFailure(err) && !errors.Is(err, store.ErrUnreachable):
-		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonSignedLinkRefused,
-			Message: "A restore would fail, because its pods download the snapshot with a signed link: " + engine.CauseOf(err)}
+		return checkResult{metav1.ConditionFalse, v1alpha1.ReasonSignedLinkRefused, v1alpha1.Problem{
+			Cause: "A restore would fail, because its pods download the snapshot with a signed link", Detail: engine.CauseOf(err),
+		}}
 	}
 	return unchecked("signed links", err)
 }
 
-func unchecked(what string, err error) metav1.Condition {
+func passed(message string) checkResult {
+	return checkResult{metav1.ConditionTrue, v1alpha1.ReasonStoreChecked, v1alpha1.Problem{Cause: message}}
+}
+
+func unchecked(what string, err error) checkResult {
 	reason := v1alpha1.ReasonStoreUnusable
 	if errors.Is(err, store.ErrUnreachable) {
 		reason = v1alpha1.ReasonStoreUnreachable
 	}
-	return metav1.Condition{Status: metav1.ConditionUnknown, Reason: reason,
-		Message: fmt.Sprintf("Cannot check the %s that a restore needs: %s", what, engine.CauseOf(err))}
+	return checkResult{metav1.ConditionUnknown, reason, v1alpha1.Problem{
+		Cause: "Cannot check the " + what + " that a restore needs", Detail: engine.CauseOf(err),
+	}}
 }

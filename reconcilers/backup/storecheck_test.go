@@ -106,7 +106,7 @@ func TestCheckThroughTheManagersProxySaysSo(t *testing.T) {
 	defer store.RouteLinks("", "", "")
 	for noProxy, isAssumed := range map[string]bool{"": true, "*": false} {
 		store.RouteLinks("", "", noProxy)
-		if got := judgeLink(nil); got.Status != "True" || strings.Contains(got.Message, "restorePods") != isAssumed {
+		if got := judgeLink(nil); got.Status != "True" || strings.Contains(got.Cause, "restorePods") != isAssumed {
 			t.Errorf("--restore-no-proxy=%s gives %+v", noProxy, got)
 		}
 	}

@@ -45,7 +45,7 @@ type talosSubject struct {
 }
 
 func (c *talosSubject) report(f frame, _ *backup.Catalog) {
-	health.SetChangedInStore(f, v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
+	health.SetChangedInStore(f, v1alpha1.ConditionMarkerUnproved, markerProblem(c.markerDoubt))
 }
 
 func (c *talosSubject) announcement() (reason, text string) {
@@ -241,9 +241,11 @@ func (c *talosSubject) IsTargeted(ctx context.Context) (bool, error) {
 	}), nil
 }
 
-func markerText(doubt error) string {
+func markerProblem(doubt error) v1alpha1.Problem {
 	if doubt == nil {
-		return ""
+		return v1alpha1.Problem{}
 	}
-	return "Snapshots are still taken, but none are deleted and no restore can start: " + conditions.OneLine(doubt) + "."
+	return v1alpha1.Problem{
+		Cause: "Snapshots are still taken, but none are deleted and no restore can start", Detail: conditions.OneLine(doubt),
+	}
 }

@@ -60,6 +60,7 @@ func (h *host) skipReports(ctx context.Context) bool {
 func withoutReport(b v1alpha1.Backup) []any {
 	status := b.BackupStatus().DeepCopy()
 	meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionRecording)
+	status.Problems = nil
 	if status.Continuous != nil {
 		status.Continuous.Ranges, status.Continuous.RecordedUntil = nil, nil
 	}

@@ -10,8 +10,9 @@ import (
 const (
 	asAsked   = "True AsAsked: Approved control plane nodes: 3. All etcd members are healthy voters."
 	isQuorate = "Normal Quorate: 4 of 4 voters healthy, quorum 3."
-	stranger5 = "False UnknownEtcdMember: etcd member cp-5 at https://192.0.2.5:2380 does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node."
-	tellOf5   = "Warning UnknownEtcdMember: etcd member cp-5 at https://192.0.2.5:2380 does not match any approved TalosMachine."
+	stranger5 = "False UnknownEtcdMember: etcd member cp-5 at https://192.0.2.5:2380 does not match any approved TalosMachine. " +
+		"Approve the TalosMachine of cp-5, or reset the node."
+	tellOf5 = "Warning UnknownEtcdMember: etcd member cp-5 at https://192.0.2.5:2380 does not match any approved TalosMachine."
 )
 
 // A member that no machine explains is told of once, when its grace is over, and is

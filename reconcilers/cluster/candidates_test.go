@@ -47,7 +47,8 @@ func TestReplacementThatWaitsForApproval(t *testing.T) {
 	for range 3 {
 		w.reconcile()
 		w.after(DefaultGrace)
-		w.says("Ready", "False UnknownEtcdMember: etcd member cp-4 at https://192.0.2.4:2380 does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node.")
+		w.says("Ready", "False UnknownEtcdMember: etcd member cp-4 at https://192.0.2.4:2380 does not match any approved TalosMachine. "+
+			"Approve the TalosMachine of cp-4, or reset the node.")
 	}
 	w.tells(tellOf4)
 	if len(w.removals) > 0 || w.ledgerText() != first {

@@ -2,13 +2,13 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/etcd"
 )
 
@@ -43,16 +43,35 @@ func alarmed(view *etcd.View, alarm etcdserverpb.AlarmType) (ids []uint64) {
 
 // alarms says what each alarm means, and what to do about it.
 func alarms(f facts) (out []trouble) {
+	alarm := func(subcommand string) string { // Any member answers, but talosctl needs a node.
+		args := []string{"talosctl", "etcd", "alarm", subcommand}
+		if i := max(0, slices.IndexFunc(f.members, func(m guard.Member) bool { return m.Healthy })); i < len(f.members) {
+			args = append(args, "-n", peerHost(f.members[i]))
+		}
+		return shell.Command(args...)
+	}
 	if f.onlyFrozen {
-		out = append(out, trouble{v1alpha1.ReasonAlarmRaised, "etcd rejects writes, because a restore has raised the alarm CORRUPT for its safety snapshot. The data is not damaged. " +
-			"If quorate operation list shows no unfinished restore, run talosctl etcd alarm disarm."})
+		out = append(out, trouble{v1alpha1.ReasonAlarmRaised, v1alpha1.Problem{
+			Cause: "etcd rejects writes, because a restore has raised the alarm CORRUPT for its safety snapshot. The data is not damaged.",
+			Steps: []v1alpha1.ProblemStep{
+				{Text: "List the restores", Command: shell.Command("quorate", "operation", "list", "-n", f.namespace)},
+				{Text: "If none is unfinished, run", Command: alarm("disarm")},
+			},
+		}})
 	} else if slices.Contains(f.alarms, etcdserverpb.AlarmType_CORRUPT.String()) {
-		out = append(out, trouble{v1alpha1.ReasonAlarmRaised, "etcd has raised the alarm CORRUPT and rejects writes. " +
-			"Remove the member that talosctl etcd alarm list names, reset its node, and run talosctl etcd alarm disarm."})
+		out = append(out, trouble{v1alpha1.ReasonAlarmRaised, v1alpha1.Problem{
+			Cause: "etcd has raised the alarm CORRUPT and rejects writes.",
+			Steps: []v1alpha1.ProblemStep{
+				{Text: "Find the member that has the alarm", Command: alarm("list")},
+				{Text: "Remove that member, reset its node, and then run", Command: alarm("disarm")},
+			},
+		}})
 	}
 	if slices.Contains(f.alarms, etcdserverpb.AlarmType_NOSPACE.String()) {
-		out = append(out, trouble{v1alpha1.ReasonAlarmRaised, fmt.Sprintf("etcd has raised the alarm NOSPACE and rejects writes, because its database is full. "+
-			"Set the annotation %s to a new value to free unused space. If most of the database is in use, raise quota-backend-bytes in cluster.etcd.extraArgs first.", v1alpha1.AnnotationDefragmentRequested)})
+		out = append(out, troubleOf(v1alpha1.ReasonAlarmRaised,
+			"etcd has raised the alarm NOSPACE and rejects writes, because its database is full.",
+			"If most of the database is in use, raise quota-backend-bytes in cluster.etcd.extraArgs",
+			"Set the annotation "+v1alpha1.AnnotationDefragmentRequested+" to a new value to free unused space"))
 	}
 	return out
 }

@@ -16,7 +16,7 @@ func TestNobodyIsApproved(t *testing.T) {
 		w.put(m)
 	}
 	w.reconcile()
-	w.says("Quorate", "Unknown ControlPlaneCountDiffers: "+controlplane.ErrNoControlPlane.Error()+".")
+	w.says("Quorate", "Unknown ControlPlaneCountDiffers: Cannot check the quorum: "+controlplane.ErrNoControlPlane.Error()+".")
 	w.says("Ready", "False ControlPlaneCountDiffers: Approved control plane nodes: 0, but spec.controlPlane.count is 3. Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster.")
 	if id := w.cluster().Status.ClusterID; id != "" {
 		t.Errorf("recorded %s", id)
@@ -45,5 +45,5 @@ func TestMachineHasNoMember(t *testing.T) {
 	w := newWorld(t)
 	w.members = w.members[:2]
 	w.reconcile()
-	w.says("Ready", "False MemberUnhealthy: TalosMachine cp-3 has no etcd member.")
+	w.says("Ready", "False MemberUnhealthy: Not all etcd members are healthy voters: TalosMachine cp-3 has no etcd member.")
 }

@@ -18,6 +18,7 @@ import (
 
 // facts are what the condition Ready is made of.
 type facts struct {
+	namespace string
 	// err is why there is no member list; nil where there is one.
 	err        error
 	members    []guard.Member
@@ -54,11 +55,19 @@ type stranger struct {
 }
 
 // trouble is one thing that is not as spec asks.
-type trouble struct{ reason, text string }
+type trouble struct {
+	reason string
+	v1alpha1.Problem
+}
 
-// verdict is the reason and the message of Ready, and whether it is True. The reason is
-// the first of what is wrong; the message has all of it.
-func verdict(f facts) (ready bool, reason, message string) {
+// troubleOf returns a trouble that has only a cause, and steps without commands.
+func troubleOf(reason, cause string, steps ...string) trouble {
+	return trouble{reason, v1alpha1.Problem{Cause: cause, Steps: conditions.Do(steps...)}}
+}
+
+// verdict returns the reason and the problem of Ready, and whether it is True. The reason and the cause are those of
+// the first trouble. The detail and the steps cover all of them.
+func verdict(f facts) (ready bool, reason string, p v1alpha1.Problem) {
 	all := wrongVoters(f) // It can be the cause of the others, and changes their remedy.
 	if f.err != nil {
 		all = append(all, unseen(f.err, f.restoring)...)
@@ -72,16 +81,19 @@ func verdict(f facts) (ready bool, reason, message string) {
 	all = append(all, doubled(f)...)
 	all = append(all, miscounted(f)...)
 	if f.invalidSchedule != nil {
-		all = append(all, trouble{v1alpha1.ReasonScheduleUnusable, f.invalidSchedule.Error() + "."})
+		all = append(all, troubleOf(v1alpha1.ReasonScheduleUnusable, f.invalidSchedule.Error()+"."))
 	}
 	if len(all) == 0 {
-		return true, v1alpha1.ReasonAsAsked, fmt.Sprintf("Approved control plane nodes: %d. All etcd members are healthy voters.", f.approved) + uncheckedVoters(f)
+		p.Cause = fmt.Sprintf("Approved control plane nodes: %d. All etcd members are healthy voters.", f.approved)
+		return true, v1alpha1.ReasonAsAsked, v1alpha1.Problem{Cause: conditions.Sentences(p.Cause, uncheckedVoters(f))}
 	}
-	var texts []string
-	for _, t := range all {
-		texts = append(texts, t.text)
+	p = all[0].Problem
+	for _, t := range all[1:] {
+		p.Steps, t.Steps = append(p.Steps, t.Steps...), nil
+		p.Detail = conditions.Sentences(p.Detail, conditions.Describe(t.Problem))
 	}
-	return false, all[0].reason, strings.Join(texts, " ") + uncheckedVoters(f)
+	p.Detail = conditions.Sentences(p.Detail, uncheckedVoters(f))
+	return false, all[0].reason, p
 }
 
 // unseen is why there is no member list. That nobody is approved is said by the count.
@@ -91,18 +103,25 @@ func unseen(err error, restore string) []trouble {
 	case errors.Is(err, controlplane.ErrNoControlPlane):
 		return nil
 	case errors.Is(err, talos.ErrBundle):
-		return []trouble{{v1alpha1.ReasonBundleUnusable, "Cannot connect to the control plane nodes: " + text + "."}}
+		return []trouble{{v1alpha1.ReasonBundleUnusable, v1alpha1.Problem{Cause: "Cannot connect to the control plane nodes", Detail: text}}}
 	case errors.Is(err, controlplane.ErrOtherCluster) && restore != "":
-		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, which is expected during a restore. Do not change the endpoints or the secrets bundle. " + restore}}
+		return []trouble{{v1alpha1.ReasonOtherCluster, v1alpha1.Problem{
+			Cause: "The responding etcd cluster does not match status.clusterID, which is expected during a restore. " +
+				"Do not change the endpoints or the secrets bundle.",
+			Detail: restore,
+		}}}
 	case errors.Is(err, controlplane.ErrOtherCluster):
-		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: " + text + ". Correct spec.endpoint of the TalosMachines, or the secrets bundle."}}
+		return []trouble{{v1alpha1.ReasonOtherCluster, v1alpha1.Problem{
+			Cause: "The responding etcd cluster does not match status.clusterID, so Quorate makes no changes", Detail: text,
+			Steps: conditions.Do("Correct spec.endpoint of the TalosMachines, or the secrets bundle"),
+		}}}
 	}
 	return []trouble{{v1alpha1.ReasonNoQuorum, controlplane.DiagnoseView(err)}}
 }
 
 func quorumless(f facts) []trouble {
 	if n := guard.CountOf(f.members); !n.Quorate() {
-		return []trouble{{v1alpha1.ReasonNoQuorum, "The etcd cluster has no quorum: " + n.String() + "."}}
+		return []trouble{troubleOf(v1alpha1.ReasonNoQuorum, "The etcd cluster has no quorum: "+n.String()+".")}
 	}
 	return nil
 }
@@ -126,15 +145,17 @@ func unhealthy(f facts) []trouble {
 		return nil
 	}
 	slices.Sort(ill)
-	return []trouble{{v1alpha1.ReasonMemberUnhealthy, strings.Join(ill, "; ") + "."}}
+	p := v1alpha1.Problem{Cause: "Not all etcd members are healthy voters", Detail: strings.Join(ill, "; ")}
+	return []trouble{{v1alpha1.ReasonMemberUnhealthy, p}}
 }
 
 func wrongVoters(f facts) []trouble {
 	if len(f.wrongVoters) == 0 {
 		return nil
 	}
-	return []trouble{{v1alpha1.ReasonWrongVoters, fmt.Sprintf("etcd has the wrong voters on %s, and may lose acknowledged writes. "+
-		"Do not reboot a control plane node. The TalosMachine's condition WrongVoters has the remedy.", strings.Join(f.wrongVoters, ", "))}}
+	cause := "etcd has the wrong voters on " + strings.Join(f.wrongVoters, ", ") + ", and may lose acknowledged writes."
+	return []trouble{troubleOf(v1alpha1.ReasonWrongVoters, cause,
+		"Do not reboot a control plane node. The TalosMachine's condition WrongVoters has the remedy")}
 }
 
 // uncheckedVoters does not decide Ready, because a snapshot that cannot be read shows no fault.
@@ -142,7 +163,8 @@ func uncheckedVoters(f facts) string {
 	if len(f.uncheckedVoters) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Could not check etcd's voters on %s. The TalosMachine's condition WrongVoters has the cause.", strings.Join(f.uncheckedVoters, ", "))
+	return "Could not check etcd's voters on " + strings.Join(f.uncheckedVoters, ", ") +
+		". The TalosMachine's condition WrongVoters has the cause."
 }
 
 // learners gives the remedy for a learner that stays. Talos has no command to promote one, and etcd admits only one.
@@ -150,8 +172,10 @@ func learners(f facts) (out []trouble) {
 	voter := slices.IndexFunc(f.members, func(m guard.Member) bool { return m.Healthy && !m.Learner })
 	for _, m := range f.members {
 		if m.Learner && voter >= 0 {
-			remedy := learnerRemedy(m, f.hosts[m.ID], peerHost(f.members[voter]))
-			out = append(out, trouble{v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("No other node can join while %s is a learner. %s", m.Label(), remedy)})
+			out = append(out, trouble{v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{
+				Cause: "No other node can join while " + m.Label() + " is a learner.",
+				Steps: learnerRemedy(m, f.hosts[m.ID], peerHost(f.members[voter])),
+			}})
 		}
 	}
 	return out
@@ -159,17 +183,17 @@ func learners(f facts) (out []trouble) {
 
 // learnerRemedy names a host to wipe only if the learner responds and its machine is known, because another node may
 // have taken over the address of a dead one. Removing a learner by its ID is always safe.
-func learnerRemedy(m guard.Member, host, voterHost string) string {
+func learnerRemedy(m guard.Member, host, voterHost string) []v1alpha1.ProblemStep {
 	const givesUp = "Talos stops trying to promote a learner after 10 minutes or a reboot. In that case, "
 	remove := restoring.RemoveCommand(voterHost, m.ID)
 	switch {
 	case !m.Started:
-		return fmt.Sprintf("If it does not start within a few minutes, remove it with `%s`.", remove)
+		return conditions.Run("If "+m.Label()+" does not start within a few minutes, remove it", remove)
 	case m.Healthy && host != "":
-		return givesUp + "wipe its node, so that it joins again. " + restoring.WipeAdvice(host)
+		return append(conditions.Do(givesUp+"and only then, a wipe of its node makes "+m.Label()+" join again"), restoring.WipeSteps(host)...)
 	}
-	return givesUp + fmt.Sprintf("remove it with `%s`. If its node still exists, then wipe that node's EPHEMERAL volume, "+
-		"and its ETCD partition if it has one, so that it joins again.", remove)
+	return append(conditions.Run(givesUp+"remove "+m.Label(), remove), conditions.Do(
+		"If its node still exists, then wipe that node's EPHEMERAL volume, and its ETCD partition if it has one, so that it joins again")...)
 }
 
 // peerHost returns an address of the member's node, which talosctl reaches through any of its endpoints.
@@ -184,40 +208,45 @@ func peerHost(m guard.Member) string {
 
 func strangers(f facts) (out []trouble) {
 	for _, s := range f.unknown {
-		out = append(out, trouble{v1alpha1.ReasonUnknownMember, s.text()})
+		out = append(out, trouble{v1alpha1.ReasonUnknownMember, s.problem()})
 	}
 	return out
 }
 
-func (s stranger) text() string {
+func (s stranger) problem() v1alpha1.Problem {
 	if !s.rejoined {
-		return fmt.Sprintf("etcd member %s does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node.", where(s.Member))
+		return v1alpha1.Problem{
+			Cause: fmt.Sprintf("etcd member %s does not match any approved TalosMachine.", where(s.Member)),
+			Steps: conditions.Do("Approve the TalosMachine of " + s.Label() + ", or reset the node"),
+		}
 	}
-	text := fmt.Sprintf("etcd member %s rejoined after it was removed, and Quorate will remove it again", where(s.Member))
+	cause := fmt.Sprintf("etcd member %s rejoined after it was removed, and Quorate will remove it again", where(s.Member))
 	if s.hindered != "" {
-		text += " once this is resolved: " + s.hindered
+		cause += " once this is resolved"
 	}
-	return text + ". Reset or power off its node to prevent it from rejoining."
+	return v1alpha1.Problem{
+		Cause: cause, Detail: s.hindered, Steps: conditions.Do("Reset or power off the node of " + s.Label() + " to prevent it from rejoining"),
+	}
 }
 
 // doubled says which TalosMachine to delete before a count does, which may mean any.
 func doubled(f facts) (out []trouble) {
 	for _, pair := range f.twins {
-		out = append(out, trouble{v1alpha1.ReasonCountDiffers, fmt.Sprintf("TalosMachines %s and %s refer to the same machine. Delete one of them; this does not affect the machine.", pair[0], pair[1])})
+		both := pair[0] + " and " + pair[1]
+		out = append(out, troubleOf(v1alpha1.ReasonCountDiffers, "TalosMachines "+both+" refer to the same machine.",
+			"Delete one of "+both+"; this does not affect the machine"))
 	}
 	return out
 }
 
 func miscounted(f facts) []trouble {
-	const seen = "Approved control plane nodes: %d, but spec.controlPlane.count is %d. "
-	var out string
+	step := "Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster"
 	switch {
 	case f.approved == f.count:
 		return nil
 	case f.approved < f.count:
-		out = "Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster."
-	default:
-		out = "Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster."
+		step = "Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster"
 	}
-	return []trouble{{v1alpha1.ReasonCountDiffers, fmt.Sprintf(seen, f.approved, f.count) + out}}
+	cause := fmt.Sprintf("Approved control plane nodes: %d, but spec.controlPlane.count is %d.", f.approved, f.count)
+	return []trouble{troubleOf(v1alpha1.ReasonCountDiffers, cause, step)}
 }

@@ -37,7 +37,7 @@ func (r *rejoinedRemover) removeRejoined(ctx context.Context) error {
 	}
 	err := r.remove(ctx, target)
 	if refusal, ok := errors.AsType[*removal.Refusal](err); ok && refusal.Reason == v1alpha1.ReasonRestoreInProgress {
-		c.waiting, c.hindered[target.ID] = refusal.Error(), strings.TrimSuffix(refusal.Error(), ".")
+		c.waiting, c.hindered[target.ID] = refusal.Error(), conditions.OneLine(refusal)
 		c.AgainWithin(unwell)
 		return nil
 	}

@@ -14,7 +14,7 @@ const (
 	intended    = first + ", cp-4 e4@c1 intended [https://192.0.2.4:2380]"
 	confirmed   = first + ", cp-4 e4@c1 confirmed [https://192.0.2.4:2380]"
 	rejoined4   = "False UnknownEtcdMember: etcd member cp-4 at https://192.0.2.4:2380 rejoined after it was removed, and Quorate will remove it again"
-	once        = ". Reset or power off its node to prevent it from rejoining."
+	once        = ". Reset or power off the node of cp-4 to prevent it from rejoining."
 	operation4  = "remove rejoined member e4"
 	asSoonAsNot = " once this is resolved: "
 )

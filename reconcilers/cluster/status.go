@@ -63,7 +63,8 @@ func (c *clusterCycle) quorate() {
 	if before != nil {
 		was = before.Status
 	}
-	is, reason, message := quorum(c.view != nil, c.members(), c.viewErr)
+	is, reason, p := quorum(c.view != nil, c.members(), c.viewErr)
+	message := c.Explain(p)
 	c.SetConditionStatus(v1alpha1.ConditionQuorate, is, reason, message)
 	switch {
 	case is == metav1.ConditionTrue && was != is:
@@ -74,22 +75,22 @@ func (c *clusterCycle) quorate() {
 }
 
 // quorum is the condition Quorate. It is Unknown where the right cluster was not asked.
-func quorum(seen bool, members []guard.Member, err error) (is metav1.ConditionStatus, reason, message string) {
+func quorum(seen bool, members []guard.Member, err error) (is metav1.ConditionStatus, reason string, p v1alpha1.Problem) {
 	if seen {
 		n := guard.CountOf(members)
 		if n.Quorate() {
-			return metav1.ConditionTrue, v1alpha1.ReasonQuorate, n.String() + "."
+			return metav1.ConditionTrue, v1alpha1.ReasonQuorate, v1alpha1.Problem{Cause: n.String() + "."}
 		}
-		return metav1.ConditionFalse, v1alpha1.ReasonNoQuorum, n.String() + "."
+		return metav1.ConditionFalse, v1alpha1.ReasonNoQuorum, v1alpha1.Problem{Cause: n.String() + "."}
 	}
-	text := conditions.OneLine(err) + "."
+	p = v1alpha1.Problem{Cause: "Cannot check the quorum", Detail: conditions.OneLine(err)}
 	switch {
 	case errors.Is(err, talos.ErrBundle):
-		return metav1.ConditionUnknown, v1alpha1.ReasonBundleUnusable, text
+		return metav1.ConditionUnknown, v1alpha1.ReasonBundleUnusable, p
 	case errors.Is(err, controlplane.ErrOtherCluster):
-		return metav1.ConditionUnknown, v1alpha1.ReasonOtherCluster, text
+		return metav1.ConditionUnknown, v1alpha1.ReasonOtherCluster, p
 	case errors.Is(err, controlplane.ErrNoControlPlane):
-		return metav1.ConditionUnknown, v1alpha1.ReasonCountDiffers, text
+		return metav1.ConditionUnknown, v1alpha1.ReasonCountDiffers, p
 	}
 	return metav1.ConditionFalse, v1alpha1.ReasonNoQuorum, controlplane.DiagnoseView(err)
 }
@@ -103,7 +104,7 @@ func (c *clusterCycle) members() []guard.Member {
 
 // ready sets the condition Ready.
 func (c *clusterCycle) ready() {
-	is, reason, message := verdict(c.facts())
+	is, reason, p := verdict(c.facts())
 	status := metav1.ConditionTrue
 	c.AgainWithin(usual)
 	if !is {
@@ -113,7 +114,7 @@ func (c *clusterCycle) ready() {
 	if len(c.audit.Unknown) > 0 {
 		c.AgainWithin(unwell)
 	}
-	c.SetConditionStatus(v1alpha1.ConditionReady, status, reason, message)
+	c.SetConditionStatus(v1alpha1.ConditionReady, status, reason, c.Explain(p))
 	if c.waiting == "" {
 		c.RemoveConditions(v1alpha1.ConditionReconciling)
 		return
@@ -127,6 +128,7 @@ func (c *clusterCycle) facts() facts {
 	twins := controlplane.Twins(stay)
 	f := facts{err: c.viewErr, restoring: c.waiting, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}
 	f.alarms, f.invalidSchedule, f.wrongVoters = c.cluster.Status.Alarms, c.invalidSchedule, c.withWrongVoters()
+	f.namespace = c.cluster.Namespace
 	f.uncheckedVoters, f.hosts = whereWrongVotersIs(metav1.ConditionUnknown, c.machines), reachableHosts(stay)
 	if c.view != nil {
 		f.complaints = c.view.Complaints

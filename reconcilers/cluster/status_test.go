@@ -91,7 +91,8 @@ func TestBundleIsUnusable(t *testing.T) {
 	w.took()
 	w.bundleErr = errBundle
 	w.reconcile()
-	w.says("Quorate", "Unknown SecretsBundleUnusable: Secret default/quay-talos: the secrets bundle is unusable: the bundle is empty.")
+	w.says("Quorate", "Unknown SecretsBundleUnusable: Cannot check the quorum: "+
+		"Secret default/quay-talos: the secrets bundle is unusable: the bundle is empty.")
 	w.says("Ready", "False SecretsBundleUnusable: Cannot connect to the control plane nodes: Secret default/quay-talos: the secrets bundle is unusable: the bundle is empty.")
 	w.tells()
 	w.bundleErr = errors.New("the API server is away")

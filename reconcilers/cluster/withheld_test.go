@@ -69,9 +69,13 @@ func TestWithheldForQuorum(t *testing.T) {
 	w.join(0xe7, 7) // a fifth, which is explained
 	w.put(machine(7))
 	w.reconcile()
-	w.says("Ready", "False MemberUnhealthy: cp-2 is unhealthy: it is not responding; cp-3 is unhealthy: it is not responding. "+
-		strings.TrimPrefix(rejoined4, "False UnknownEtcdMember: ")+asSoonAsNot+"without cp-4 the cluster would have no quorum: 2 of 4 voters healthy, quorum 3; repair cp-2, cp-3 first"+once+
-		" Approved control plane nodes: 4, but spec.controlPlane.count is 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster.")
+	w.says("Ready", "False MemberUnhealthy: Not all etcd members are healthy voters: "+
+		"cp-2 is unhealthy: it is not responding; cp-3 is unhealthy: it is not responding. "+
+		strings.TrimPrefix(rejoined4, "False UnknownEtcdMember: ")+asSoonAsNot+
+		"without cp-4 the cluster would have no quorum: 2 of 4 voters healthy, quorum 3; repair cp-2, cp-3 first"+
+		". Approved control plane nodes: 4, but spec.controlPlane.count is 3. "+
+		"(1) Reset or power off the node of cp-4 to prevent it from rejoining. "+
+		"(2) Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster.")
 	w.tells(tellOf4, warnOf4)
 	if len(w.removals) > 0 || w.ledgerText() != first || slices.Contains(w.calls, "lock "+operation4) {
 		t.Errorf("removals %x, ledger %s, calls %q", w.removals, w.ledgerText(), w.calls)

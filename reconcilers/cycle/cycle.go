@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -23,6 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 )
 
@@ -53,6 +55,8 @@ type Frame[T Object[T]] struct {
 	Again time.Duration
 	// Pending are the events to send once the status is written.
 	Pending []Event
+	// Problems are those that Explain has described.
+	Problems []v1alpha1.Problem
 	// Parent, if it is set, gets a copy of each event.
 	Parent client.Object
 
@@ -109,6 +113,7 @@ func (f *Frame[T]) Reset(stored T) {
 // WriteStatus writes the status if it has changed, and then sends the events. It fails with a conflict if the
 // object was modified, because the reconcile's decisions are then out of date.
 func (f *Frame[T]) WriteStatus(ctx context.Context) error {
+	f.ListProblems()
 	if !equality.Semantic.DeepEqual(status(f.object).Interface(), status(f.Stored).Interface()) {
 		err := PatchStatus(ctx, f.options.Client, f.Stored, func(o T) { status(o).Set(status(f.object.DeepCopy())) })
 		if err != nil {
@@ -200,6 +205,37 @@ func (f *Frame[T]) SetConditionStatus(kind string, is metav1.ConditionStatus, re
 		Type: kind, Status: is, Reason: reason, Message: conditions.WithoutRPC(message), ObservedGeneration: f.object.GetGeneration(),
 		LastTransitionTime: metav1.NewTime(f.options.Clock.Now()).Rfc3339Copy(),
 	})
+}
+
+// Explain returns the message of a problem. status.problems gets the problem's parts if the status has that message.
+func (f *Frame[T]) Explain(p v1alpha1.Problem) string {
+	p = conditions.WithMessage(p)
+	f.Problems = append(f.Problems, p)
+	return p.Message
+}
+
+// ExplainWith is Explain for a cause whose detail is a finished message. That may end with a command, so it gets no period.
+func (f *Frame[T]) ExplainWith(cause, message string) string {
+	lead := conditions.Lead(cause)
+	message = conditions.Cut(conditions.WithoutRPC(message), conditions.MaxMessage-len(lead))
+	f.Problems = append(f.Problems, v1alpha1.Problem{Message: lead + message, Cause: cause, Detail: message})
+	return lead + message
+}
+
+// ListProblems sets status.problems, if the kind has that field. WriteStatus calls it. A condition may be that of an earlier reconcile.
+func (f *Frame[T]) ListProblems() {
+	field := status(f.object).FieldByName("Problems")
+	if !field.IsValid() || field.Type() != reflect.TypeOf(f.Problems) {
+		return
+	}
+	var failures []string
+	if s, ok := status(f.object).Addr().Interface().(*v1alpha1.EtcdStatus); ok {
+		for _, e := range s.LastErrors {
+			failures = append(failures, e.Description)
+		}
+	}
+	listed := field.Addr().Interface().(*[]v1alpha1.Problem)
+	*listed = conditions.ListProblems(slices.Concat(f.Problems, *listed), *f.conditions(), failures...)
 }
 
 // RemoveConditions removes conditions from the status.

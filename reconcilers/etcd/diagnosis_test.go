@@ -28,8 +28,8 @@ import (
 	"github.com/quorate/quorate/internal/base/dial"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/operate/report"
-	"github.com/quorate/quorate/internal/operate/report/terminal"
 	"github.com/quorate/quorate/internal/testing/edits"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 // The Ready condition of a broken cluster names the cause and the remedy. Raw errors stay out of the
@@ -170,9 +170,7 @@ func TestOtherFailuresReachTheirFirstStep(t *testing.T) {
 
 // statusScreen returns what quorate status prints for an Etcd.
 func statusScreen(e *v1alpha1.Etcd) string {
-	in := report.Inventory{Etcds: v1alpha1.EtcdList{Items: []v1alpha1.Etcd{*e}}}
-	manager := report.Manager{State: report.ManagerRunning, Message: "Running."}
-	return terminal.Screen(report.StatusOf(&in, manager).Clusters[0], manager, terminal.Width)
+	return statusscreen.Of(report.Inventory{Etcds: v1alpha1.EtcdList{Items: []v1alpha1.Etcd{*e}}})
 }
 
 // Other programs quote gRPC errors too, in texts that the status passes on.

@@ -64,13 +64,13 @@ func (a *approver) requireMemberList(ctx context.Context) error {
 		return nil
 	}
 	a.out.log.V(1).Info("failed to list the etcd members", "why", s.viewErr.Error())
-	text := controlplane.DiagnoseView(s.viewErr)
+	p := controlplane.DiagnoseView(s.viewErr)
 	probing, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if err := withVerifiedNode(probing, a.dial, s.bundle, s.machine, func(Node) error { return nil }); err != nil {
-		text += " The machine's Talos API also failed: " + conditions.Sentence(err)
+		p.Detail = conditions.Sentences(p.Detail, "The machine's Talos API also failed: "+conditions.OneLine(err))
 	}
-	return a.out.fail(ctx, text)
+	return a.out.fail(ctx, p)
 }
 
 // isMemberRemoved reports whether the ledger has the recorded member, and the machine has no other.
@@ -94,21 +94,30 @@ func (a *approver) requireAllowed(ctx context.Context) error {
 	return a.out.stall(ctx, v1alpha1.ReasonRemovalRefused, refusal)
 }
 
+const refusedByRules = "The admission rules refuse the removal."
+
 // refusal returns why the machine may not be removed now, or "" if it may.
 func (a *approver) refusal(ctx context.Context) (string, error) {
 	s := a.state
 	verdict, err := a.evaluateRules(ctx)
-	if text := refusalOf(verdict); err != nil || text != "" || !s.isControlPlane() || s.view == nil {
-		return text, err
+	if text := refusalOf(verdict); err == nil && text != "" {
+		return a.out.ExplainWith(refusedByRules, text), nil
+	}
+	if err != nil || !s.isControlPlane() || s.view == nil {
+		return "", err
 	}
 	target, removal, listed := s.target()
 	if listed && !s.self().Has(target) {
-		return fmt.Sprintf("etcd member %s at %s has the machine's name, but cannot be identified as this machine. "+
-			"If it is this machine, set spec.endpoint to that IP address. Otherwise, set spec.hostname to this machine's actual hostname.",
-			target.Label(), strings.Join(target.PeerURLs, ", ")), nil
+		return a.out.Explain(v1alpha1.Problem{
+			Cause: fmt.Sprintf("etcd member %s at %s has the machine's name, but cannot be identified as this machine.",
+				target.Label(), strings.Join(target.PeerURLs, ", ")),
+			Steps: conditions.Do("If it is this machine, set spec.endpoint to that IP address. " +
+				"Otherwise, set spec.hostname to this machine's actual hostname"),
+		}), nil
 	}
 	if listed && !removal.Safe {
-		return fmt.Sprintf("Cannot remove etcd member %s of machine %s: %s.", target.Label(), s.machine.Name, removal.Why), nil
+		cause := fmt.Sprintf("Cannot remove etcd member %s of machine %s", target.Label(), s.machine.Name)
+		return a.out.Explain(v1alpha1.Problem{Cause: cause, Detail: removal.Why}), nil
 	}
 	return "", nil
 }

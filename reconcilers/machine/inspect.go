@@ -63,7 +63,7 @@ func (i *inspector) firstProblem(ctx context.Context) (reason, message string) {
 		return v1alpha1.ReasonClusterNotFound, fmt.Sprintf("TalosCluster %s does not exist in this namespace. Create it, or delete this TalosMachine.", s.machine.Spec.ClusterRef.Name)
 	}
 	if s.bundle, s.bundleErr = i.plane.Bundle(ctx, s.cluster); s.bundleErr != nil {
-		return v1alpha1.ReasonBundleUnusable, conditions.Sentence(s.bundleErr)
+		return v1alpha1.ReasonBundleUnusable, i.out.explainError("Cannot connect to the machine", s.bundleErr)
 	}
 	reason, message = i.inspectAt(ctx, s.machine)
 	// A machine that does not respond at its last address may have moved to its endpoint.
@@ -95,9 +95,9 @@ func (i *inspector) inspectAt(ctx context.Context, at *v1alpha1.TalosMachine) (r
 	})
 	switch {
 	case errors.Is(err, talos.ErrOtherCluster):
-		return v1alpha1.ReasonOtherCluster, conditions.Sentence(err)
+		return v1alpha1.ReasonOtherCluster, i.out.explainError("The machine belongs to another cluster", err)
 	case err != nil:
-		return v1alpha1.ReasonMachineUnreachable, conditions.Sentence(err)
+		return v1alpha1.ReasonMachineUnreachable, i.out.explainError("The Talos API is unreachable", err)
 	case memberProblem != "":
 		return v1alpha1.ReasonMemberUnhealthy, memberProblem
 	case nodeProblem != "":
@@ -142,11 +142,11 @@ func (i *inspector) recordMember(ctx context.Context, node Node) string {
 		return "Talos reports no etcd member on this machine. etcd is unhealthy or has not joined the cluster yet."
 	}
 	if err != nil {
-		return conditions.Sentence(err)
+		return i.out.explainError("Cannot read the etcd member's ID", err)
 	}
 	members, err := node.Members(ctx)
 	if err != nil {
-		return conditions.Sentence(err)
+		return i.out.explainError("Cannot list the etcd members", err)
 	}
 	own := slices.IndexFunc(members, func(m talos.Member) bool { return m.ID == id })
 	if own < 0 {
@@ -178,7 +178,7 @@ func (i *inspector) recordNode(ctx context.Context, self traits) string {
 		s.NodeName, s.NodeSystemUUID = self.reported, ""
 	}
 	if _, err := i.resolver.selectAPI(); err != nil {
-		return conditions.Sentence(err)
+		return i.out.explainError("Cannot read the Node", err)
 	}
 	node := &corev1.Node{}
 	err := i.state.kubernetes.Reader.Get(ctx, types.NamespacedName{Name: self.reported}, node)
@@ -186,10 +186,13 @@ func (i *inspector) recordNode(ctx context.Context, self traits) string {
 	case apierrors.IsNotFound(err):
 		return fmt.Sprintf("The machine reports the Node name %s, but no such Node exists.", self.reported)
 	case err != nil:
-		return conditions.Sentence(err)
+		return i.out.explainError("Cannot read the Node", err)
 	case !self.proves(node):
 		s.NodeSystemUUID = ""
-		return fmt.Sprintf("Node %s has the machine's name but is a different machine: the Node has %s, and the machine is at %s.", node.Name, addressesOf(node), self.whereabouts())
+		return i.out.Explain(v1alpha1.Problem{
+			Cause:  "Node " + node.Name + " has the machine's name but is a different machine",
+			Detail: fmt.Sprintf("the Node has %s, and the machine is at %s", addressesOf(node), self.whereabouts()),
+		})
 	}
 	s.NodeSystemUUID = strings.ToLower(node.Status.NodeInfo.SystemUUID)
 	if !drain.NodeReady(node) {
@@ -203,9 +206,11 @@ func (i *inspector) writeStatus(ctx context.Context) error {
 	return i.out.end(ctx, i.out.Again)
 }
 
-// stagedMessage names both modes, because Talos does not report why the configurations differ.
-const stagedMessage = "The stored machine configuration differs from the running one, because a configuration was applied in staged or try mode. " +
-	"Reboot the machine, or apply the intended configuration. Quorate does not reboot the machine."
+// stagedProblem names both modes, because Talos does not report why the configurations differ.
+var stagedProblem = v1alpha1.Problem{
+	Cause: "The stored machine configuration differs from the running one, because a configuration was applied in staged or try mode.",
+	Steps: conditions.Do("Reboot the machine, or apply the intended configuration. Quorate does not reboot the machine"),
+}
 
 // inspectAsAdmin reads the machine's configuration and files, which Talos shows to no other role.
 func (i *inspector) inspectAsAdmin(ctx context.Context, at *v1alpha1.TalosMachine) {
@@ -227,7 +232,7 @@ func (i *inspector) recordReboot(ctx context.Context, node Node) {
 	case err != nil:
 		i.out.log.V(1).Info("failed to check whether the machine requires a reboot", "why", err.Error())
 	case staged:
-		i.out.SetCondition(v1alpha1.ConditionRebootRequired, true, v1alpha1.ReasonConfigurationStaged, stagedMessage)
+		i.out.SetCondition(v1alpha1.ConditionRebootRequired, true, v1alpha1.ReasonConfigurationStaged, i.out.Explain(stagedProblem))
 	default:
 		i.out.RemoveConditions(v1alpha1.ConditionRebootRequired)
 	}

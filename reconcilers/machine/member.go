@@ -117,7 +117,10 @@ func (r *memberRemover) recordIntent(ctx context.Context, target guard.Member) e
 	status := r.state.cluster.Status
 	ledger, ok := guard.Ledger(status.RemovedMembers).IntendAt(target, etcd.FormatID(target.ID), status.ClusterID, r.clock.Now())
 	if !ok {
-		return r.out.fail(ctx, "Cannot remove the etcd member because the removal cannot be recorded: status.removedMembers of the TalosCluster is full, and none of its entries is confirmed.")
+		return r.out.fail(ctx, v1alpha1.Problem{
+			Cause:  "Cannot remove the etcd member because the removal cannot be recorded",
+			Detail: "status.removedMembers of the TalosCluster is full, and none of its entries is confirmed",
+		})
 	}
 	return r.writeLedger(ctx, ledger)
 }
@@ -142,7 +145,10 @@ func (r *memberRemover) attemptRemoval(ctx context.Context, target guard.Member,
 	case p.fault == nil:
 		return r.startLeave(ctx, target, p)
 	case p.foreign && !down:
-		return r.out.fail(ctx, fmt.Sprintf("The host at %s cannot be identified as this machine, so Quorate does not ask it to leave etcd: %s. Correct spec.endpoint, or the secrets bundle.", p.address, conditions.OneLine(p.fault)))
+		return r.out.fail(ctx, v1alpha1.Problem{
+			Cause:  "The host at " + p.address + " cannot be identified as this machine, so Quorate does not ask it to leave etcd",
+			Detail: conditions.OneLine(p.fault), Steps: conditions.Do("Correct spec.endpoint, or the secrets bundle"),
+		})
 	}
 	return r.removeThroughSurvivor(ctx, target, p.fault)
 }
@@ -172,8 +178,12 @@ func (r *memberRemover) removeThroughSurvivor(ctx context.Context, target guard.
 	case removal.IsRefusal(err):
 		return err
 	case through == "":
-		return r.out.fail(ctx, fmt.Sprintf("%s cannot leave by itself (%s), and no remaining approved control plane node can remove it (%s). Bring one of these nodes back online.",
-			target.Label(), why, cmp.Or(strings.Join(skipped, "; "), "there is none")))
+		return r.out.fail(ctx, v1alpha1.Problem{
+			Cause: "No control plane node can remove the etcd member",
+			Detail: fmt.Sprintf("%s cannot leave by itself (%s), and no remaining approved control plane node can remove it (%s)",
+				target.Label(), why, cmp.Or(strings.Join(skipped, "; "), "there is none")),
+			Steps: conditions.Do("Bring one of the other control plane nodes back online"),
+		})
 	case errors.Is(err, removal.ErrNotListed):
 		return r.wait(ctx, soonest, "%s is no longer in the member list of %s.", target.Label(), through)
 	case err == nil:
@@ -183,7 +193,7 @@ func (r *memberRemover) removeThroughSurvivor(ctx context.Context, target guard.
 	}
 	text := fmt.Sprintf("%s failed to remove %s, which did not leave by itself (%s): %s.", through, target.Label(), why, conditions.OneLine(err))
 	if memory.failures++; memory.failures > maxFailures {
-		return r.out.fail(ctx, text)
+		return r.out.fail(ctx, v1alpha1.Problem{Cause: "The removal of the etcd member keeps failing", Detail: text})
 	}
 	r.out.log.Info("retrying the member removal", "why", text)
 	return r.wait(ctx, 2*busy, "%s", text)

@@ -2,7 +2,6 @@ package machine
 
 import (
 	"context"
-	"fmt"
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -89,7 +88,9 @@ func (o *observer) readCluster(ctx context.Context) error {
 func (o *observer) readControlPlane(ctx context.Context) error {
 	s := o.state
 	if s.bundle, s.bundleErr = o.plane.Bundle(ctx, s.cluster); s.isControlPlane() && s.bundleErr != nil {
-		return o.out.fail(ctx, fmt.Sprintf("Cannot remove the etcd member without a usable secrets bundle: %s.", conditions.OneLine(s.bundleErr)))
+		return o.out.fail(ctx, v1alpha1.Problem{
+			Cause: "Cannot remove the etcd member without a usable secrets bundle", Detail: conditions.OneLine(s.bundleErr),
+		})
 	}
 	return o.readMembers(ctx)
 }

@@ -80,8 +80,13 @@ func (o *outcome) stall(ctx context.Context, reason, message string) error {
 }
 
 // fail stalls because the etcd member cannot be removed.
-func (o *outcome) fail(ctx context.Context, message string) error {
-	return o.stall(ctx, v1alpha1.ReasonEtcdMemberRemovalFailed, message)
+func (o *outcome) fail(ctx context.Context, p v1alpha1.Problem) error {
+	return o.stall(ctx, v1alpha1.ReasonEtcdMemberRemovalFailed, o.Explain(p))
+}
+
+// explainError returns the message of a problem whose detail is an error. Talos' errors end with their remedy.
+func (o *outcome) explainError(cause string, err error) string {
+	return o.Explain(v1alpha1.Problem{Cause: cause, Detail: conditions.OneLine(err)})
 }
 
 // reportRefusal turns a refused destructive call into conditions. It returns any other error unchanged.

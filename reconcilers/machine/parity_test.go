@@ -39,7 +39,7 @@ func TestAdmissionAndReconcilerAgree(t *testing.T) {
 		if err != nil {
 			t.Fatalf("world %d: %v\n%s", i, err, w)
 		}
-		if (admitted == "") != (reconciled == "") || admitted != "" && admitted != reconciled {
+		if (admitted == "") != (reconciled == "") || admitted != "" && refusedByRules+" "+admitted != reconciled {
 			t.Fatalf("world %d:\nadmission:  %q\nreconciler: %q\n%s", i, admitted, reconciled, w)
 		}
 		verdicts[ruleOf(admitted)]++

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -29,7 +30,8 @@ func TestRebootRequired(t *testing.T) {
 		p.configErr = fault
 		m := p.visited(t, "cp-1")
 		got := meta.FindStatusCondition(m.Status.Conditions, v1alpha1.ConditionRebootRequired)
-		if got == nil || got.Status != metav1.ConditionTrue || got.Reason != v1alpha1.ReasonConfigurationStaged || got.Message != stagedMessage {
+		if got == nil || got.Status != metav1.ConditionTrue || got.Reason != v1alpha1.ReasonConfigurationStaged ||
+			got.Message != conditions.Describe(stagedProblem) {
 			t.Errorf("staged, then %v: %+v", fault, got)
 		}
 		if !meta.IsStatusConditionTrue(m.Status.Conditions, v1alpha1.ConditionReady) {

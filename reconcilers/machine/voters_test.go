@@ -13,7 +13,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 type nodeWithVoters struct {
@@ -60,15 +62,19 @@ func TestWrongVotersStayUntilASnapshotIsRight(t *testing.T) {
 		if got != step.want {
 			t.Errorf("%s: the condition is %q, want %q", step.name, got, step.want)
 		}
+		if got == metav1.ConditionTrue {
+			statusscreen.Check(t, statusscreen.OfTalos(m), "talosctl -n 192.0.2.1 etcd snapshot", "1. Save this member's data")
+		}
 	}
 }
 
 func TestWrongVotersRemedyHasItsPrecautionsBeforeTheWipe(t *testing.T) {
-	const wipe = "`talosctl -n 192.0.2.1 reset --graceful=false --reboot --system-labels-to-wipe "
-	rest := wrongVotersRemedy("192.0.2.1")
+	const wipe = "talosctl -n 192.0.2.1 reset --graceful=false --reboot --system-labels-to-wipe "
+	rest := conditions.Describe(v1alpha1.Problem{Steps: wrongVotersRemedy("192.0.2.1")}) + "\n"
 	for _, want := range []string{
-		"`talosctl -n 192.0.2.1 etcd snapshot wrong-voters.snapshot`", "a majority of all etcd members", "the leader", "do not wipe",
-		"the cluster endpoint", "lists ETCD as a partition", wipe + "EPHEMERAL,ETCD`", "Otherwise", wipe + "EPHEMERAL`",
+		"(talosctl -n 192.0.2.1 etcd snapshot wrong-voters.snapshot)", "a majority of all etcd members", "the leader", "do not wipe",
+		"the cluster endpoint", "get volumestatus", "If ETCD is listed as a partition", wipe + "EPHEMERAL,ETCD)",
+		"If ETCD is no partition", wipe + "EPHEMERAL\n",
 	} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {

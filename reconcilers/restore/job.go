@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/preflight"
@@ -20,7 +21,8 @@ func (c *restoreCycle) followJob(ctx context.Context) error {
 	c.out.copyMarker(c.marker)
 	state, known := c.Jobs.State(c.clusterKey())
 	if c.cluster == nil && !state.Running { // a job that runs needs none
-		return c.out.pause(ctx, fmt.Sprintf("The restore cannot continue because TalosCluster %s no longer exists. %s", c.clusterKey(), c.wayOut()))
+		cause := fmt.Sprintf("The restore cannot continue because TalosCluster %s no longer exists.", c.clusterKey())
+		return c.out.pause(ctx, c.explainStop(cause, ""))
 	}
 	if err := c.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
@@ -32,7 +34,7 @@ func (c *restoreCycle) followJob(ctx context.Context) error {
 	}
 	if !state.Running {
 		if err := c.Jobs.Start(ctx, c.cluster, c.backup, c.marker); err != nil {
-			c.out.setStalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot continue: %s. Quorate keeps retrying. %s", conditions.OneLine(err), c.wayOut()))
+			c.out.setStalled(v1alpha1.ReasonRestoreWaits, c.explainStop(cannotContinue, conditions.Sentence(err)+" Quorate keeps retrying"))
 			return c.out.endCycle(ctx, blocked)
 		}
 	}
@@ -75,7 +77,9 @@ func (c *restoreCycle) stayPaused(ctx context.Context) error {
 		return err
 	}
 	c.out.copyMarker(c.marker)
-	return c.out.pause(ctx, c.marker.Failure+" "+c.wayOut())
+	release := shell.Command("quorate", "operation", "release", "talosoperation/"+c.op.Name, "-n", c.op.Namespace)
+	resume := conditions.Run("Fix the cause, then resume the restore", release)
+	return c.out.pause(ctx, c.explainStop("The restore is paused.", c.marker.Failure, resume...))
 }
 
 // retry has the restore go on, as a person asked.
@@ -93,9 +97,19 @@ func (c *restoreCycle) retry(ctx context.Context) error {
 	return c.out.unannotate(ctx)
 }
 
-// wayOut is how a restore ends that cannot go on here. It ends with the command, which
-// names the snapshot of the marker: with a marker no other one is taken.
-func (c *restoreCycle) wayOut() string {
+const (
+	cannotContinue = "The restore cannot continue"
+	finishOffline  = "To finish the restore without Kubernetes, run"
+)
+
+// explainStop returns the message for a restore that cannot continue here. Its last step is the offline restore.
+func (c *restoreCycle) explainStop(cause, detail string, steps ...v1alpha1.ProblemStep) string {
+	steps = append(steps, conditions.Run(finishOffline, c.offlineCommand())...)
+	return c.out.Explain(v1alpha1.Problem{Cause: cause, Detail: detail, Steps: steps})
+}
+
+// offlineCommand names the snapshot of the marker, because a restore that has a marker accepts no other.
+func (c *restoreCycle) offlineCommand() string {
 	way := restoring.Recovery{}
 	if c.backup != nil {
 		way = c.Recover(c.backup)
@@ -105,7 +119,7 @@ func (c *restoreCycle) wayOut() string {
 	if c.ours() {
 		way.Snapshot, way.Target, way.Nodes = c.marker.Snapshot.Name, c.marker.Snapshot.Target, c.marker.Endpoints()
 	}
-	return "To finish the restore without Kubernetes, run: " + way.Command()
+	return way.Command()
 }
 
 // awaitStore waits for the store: whether a restore is on its way cannot be told
@@ -135,7 +149,7 @@ func (c *restoreCycle) pauseWithoutMarker(ctx context.Context) error {
 	case c.storeErr != nil:
 		seen = conditions.OneLine(c.storeErr)
 	}
-	return c.out.pause(ctx, fmt.Sprintf("The restore cannot continue: %s. %s", seen, c.wayOut()))
+	return c.out.pause(ctx, c.explainStop(cannotContinue, seen))
 }
 
 // awaitOtherRestore waits for the restore that is on its way: what it brought back is held at

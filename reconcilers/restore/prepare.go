@@ -23,7 +23,7 @@ func (c *restoreCycle) prepare(ctx context.Context) error {
 		return c.out.pauseUnchanged(ctx, c.missing())
 	}
 	if slices.Contains(c.cluster.Status.CompletedOperations, guard.Fingerprint(c.op.Name, c.op.Spec)) {
-		return c.out.pause(ctx, "Nothing was changed. "+guard.AlreadyCompleted)
+		return c.out.pause(ctx, c.out.Explain(v1alpha1.Problem{Cause: "Nothing was changed.", Detail: guard.AlreadyCompleted}))
 	}
 	if c.markerErr != nil {
 		return c.out.pauseUnchanged(ctx, sentence(c.markerErr))
@@ -97,13 +97,13 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 		what = fmt.Sprintf("to %s, built from snapshot %s", m.Snapshot.Resolved, m.Snapshot.Name)
 	}
 	c.out.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring etcd of cluster %s %s, as requested by %s. All later writes will be lost, and the Kubernetes API is unavailable during the restore. %s",
-		c.op.Spec.ClusterRef.Name, what, requester, c.wayOut()))
+		c.op.Spec.ClusterRef.Name, what, requester, finishOffline+": "+c.offlineCommand()))
 	// The next cycle starts the job from the marker, as it would if this one ended early.
 	c.out.setProgress(string(m.Step), fmt.Sprintf("%s: starting the restore job.", m.Step))
 	return c.out.endCycle(ctx, soonest)
 }
 
-// preparationFailed pauses, unless this process is on its way out or has lost the lock, or it is
+// preparationFailed pauses, unless this process is shutting down or has lost the lock, or it is
 // open whether the restore has begun: then the next look tells.
 func (c *restoreCycle) preparationFailed(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, restore.ErrUnsure) || errors.Is(err, lease.ErrLost) {

@@ -56,7 +56,8 @@ func TestMachineWantsAReboot(t *testing.T) {
 	w.clock.SetTime(start.Add(150*time.Minute + time.Second))
 	w.look()
 	o := w.op()
-	if o.Status.Phase != v1alpha1.PhasePaused || !strings.HasPrefix(o.Status.FailureReason, "The restore did not complete within 2h30m0s. Last status: "+waits) {
+	const overdue = "The restore is paused. The restore did not complete within 2h30m0s. Last status: "
+	if o.Status.Phase != v1alpha1.PhasePaused || !strings.HasPrefix(o.Status.FailureReason, overdue+waits) {
 		t.Errorf("%s: %q", o.Status.Phase, o.Status.FailureReason)
 	}
 	w.release()

@@ -65,7 +65,8 @@ func (s *status) pause(ctx context.Context, why string) error {
 // pauseUnchanged pauses before anything was changed. Why comes last, since it may end with the
 // command that does it all the same.
 func (s *status) pauseUnchanged(ctx context.Context, why string) error {
-	return s.pause(ctx, "Nothing was changed. Fix the following problem, then delete this operation and request the restore again. "+why)
+	const cause = "Nothing was changed. Fix the following problem, then delete this operation and request the restore again."
+	return s.pause(ctx, s.ExplainWith(cause, why))
 }
 
 // progressWriter writes what is being prepared into the status. That it cannot be written stops

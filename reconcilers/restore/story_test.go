@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 // A restore from its order to its end, as the status tells it.
@@ -116,11 +117,15 @@ func TestJobGivesUp(t *testing.T) {
 	w.jobs.state.Running = false
 	w.look()
 	o := w.op()
-	want := "etcd was not recovered within 1h0m0s. To finish the restore without Kubernetes, run: quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/quay --snapshot " + shot +
+	want := "The restore is paused. etcd was not recovered within 1h0m0s. " +
+		"(1) Fix the cause, then resume the restore (quorate operation release talosoperation/rewind -n default). " +
+		"(2) To finish the restore without Kubernetes, run: " +
+		"quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/quay --snapshot " + shot +
 		" --node-endpoint 192.0.2.1 --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3"
 	if o.Status.Phase != v1alpha1.PhasePaused || o.Status.FailureReason != want {
 		t.Fatalf("%s: %q, want Paused: %q", o.Status.Phase, o.Status.FailureReason, want)
 	}
+	statusscreen.Check(t, statusscreen.OfTalos(o), "quorate operation release talosoperation/rewind", "2. To finish the restore")
 	starts := w.jobs.starts
 	w.look()
 	if w.jobs.starts != starts {

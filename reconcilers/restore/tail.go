@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
@@ -68,8 +67,8 @@ func (c *restoreCycle) pauseIfOverdue(ctx context.Context) error {
 	if c.Clock.Since(c.marker.Since) <= c.Limits.all() {
 		return nil
 	}
-	c.marker.Failure = fmt.Sprintf("The restore did not complete within %s. Last status: %s etcd is recovered. Fix the problem, then resume the restore: %s.",
-		c.Limits.all(), c.out.restoring().Message, shell.Command("quorate", "operation", "release", "talosoperation/"+c.op.Name, "-n", c.op.Namespace))
+	c.marker.Failure = fmt.Sprintf("The restore did not complete within %s. Last status: %s etcd is recovered.",
+		c.Limits.all(), c.out.restoring().Message)
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/testing/recorded"
@@ -147,20 +147,20 @@ func TestListLatestAfterTheWriterHasChanged(t *testing.T) {
 		"--snapshot etcd-20300102T160000Z.snapshot.age --revision 12", "bucket\t--snapshot etcd-20300102T170000Z.snapshot.age")
 }
 
-// The packages that the command shares with the controller take the names of settings from their names.go.
+// The packages that the command shares with the controller take the names of settings from package setting.
 func TestNoMessageNamesASpec(t *testing.T) {
 	// Only a resource has a Secret, shares its memory with another backup, or is of an Etcd or of Talos.
 	unreachable := regexp.MustCompile(`Secret of spec|from another backup|restoreFrom|TalosMachine`)
 	for path, literals := range sharedLiterals(t) {
 		for _, literal := range literals {
-			if strings.Contains(literal, "spec.") && filepath.Base(path) != "names.go" && !unreachable.MatchString(literal) {
-				t.Errorf("%s: %s names a field; add the field and its flag to names.go", path, literal)
+			if strings.Contains(literal, "spec.") && !unreachable.MatchString(literal) {
+				t.Errorf("%s: %s names a field; add the field and its flag to setting.Names", path, literal)
 			}
 		}
 	}
-	for field, name := range reflect.ValueOf(backup.FlagNames).Fields() {
+	for field, name := range reflect.ValueOf(setting.Flags).Fields() {
 		if name.String() == "" || strings.Contains(name.String(), "spec.") {
-			t.Errorf("backup.FlagNames.%s is %q", field.Name, name)
+			t.Errorf("setting.Flags.%s is %q", field.Name, name)
 		}
 	}
 }

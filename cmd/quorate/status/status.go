@@ -98,7 +98,8 @@ func (o *options) run(cmd *cobra.Command, args []string) error {
 		return cli.PrintData(cmd.OutOrStdout(), status, o.output)
 	case len(status.Clusters) == 0:
 		printNote(cmd, "Found no "+anyKind+" in "+where+".")
-		remindOfClusterFlags(cmd, printExceptions(cmd, status))
+		printExceptions(cmd, status)
+		remindOfClusterFlags(cmd, len(status.Exceptions) > 0)
 		return nil
 	case o.name == "":
 		return o.printList(cmd, status)
@@ -109,7 +110,10 @@ func (o *options) run(cmd *cobra.Command, args []string) error {
 	}
 	text := strings.Join(screens, "\n") + terminal.Exceptions(status.Exceptions, widthOf(cmd.OutOrStdout()))
 	_, err = io.WriteString(cmd.OutOrStdout(), text)
-	remindOfClusterFlags(cmd, text)
+	hasCommands := slices.ContainsFunc(status.Clusters, func(c report.Cluster) bool {
+		return len(c.Problems)+len(c.Overrides)+len(c.Work) > 0
+	})
+	remindOfClusterFlags(cmd, hasCommands || status.Manager.Step.Command != "" || len(status.Exceptions) > 0)
 	return err
 }
 
@@ -180,25 +184,22 @@ func (o *options) printList(cmd *cobra.Command, status report.Status) error {
 		return err
 	}
 	if first := status.Clusters[0]; len(first.Problems) > 0 {
-		printNote(cmd, "To see the first cluster's problems, run: "+commandFor(cmd, first))
+		printStep(cmd, "To see the first cluster's problems, run", commandFor(cmd, first))
 	}
 	if i := slices.IndexFunc(status.Clusters, func(c report.Cluster) bool { return len(c.Overrides) > 0 }); i >= 0 {
-		printNote(cmd, "To see a cluster's overrides, run: "+commandFor(cmd, status.Clusters[i]))
+		printStep(cmd, "To see a cluster's overrides, run", commandFor(cmd, status.Clusters[i]))
 	}
-	notes := ""
 	if status.Manager.State != report.ManagerRunning {
-		notes = status.Manager.Message
-		printNote(cmd, notes)
+		printStep(cmd, status.Manager.Step.Text, status.Manager.Step.Command)
 	}
-	remindOfClusterFlags(cmd, notes+printExceptions(cmd, status))
+	printExceptions(cmd, status)
+	remindOfClusterFlags(cmd, status.Manager.Step.Command != "" || len(status.Exceptions) > 0)
 	return nil
 }
 
-// printExceptions keeps them out of the standard output, where each line is a cluster. It returns what it has printed.
-func printExceptions(cmd *cobra.Command, status report.Status) string {
-	text := terminal.Exceptions(status.Exceptions, widthOf(cmd.ErrOrStderr()))
-	fmt.Fprint(cmd.ErrOrStderr(), text)
-	return text
+// printExceptions keeps them out of the standard output, where each line is a cluster.
+func printExceptions(cmd *cobra.Command, status report.Status) {
+	fmt.Fprint(cmd.ErrOrStderr(), terminal.Exceptions(status.Exceptions, widthOf(cmd.ErrOrStderr())))
 }
 
 // clusterFlags select the Kubernetes cluster. The flags for credentials are never printed.
@@ -219,14 +220,17 @@ func commandFor(cmd *cobra.Command, c report.Cluster) string {
 }
 
 // remindOfClusterFlags follows a text with commands, which would run in the current context. That cluster may have the same names.
-func remindOfClusterFlags(cmd *cobra.Command, text string) {
-	if flags := changedFlags(cmd, clusterFlags...); len(flags) > 0 && terminal.MentionsCommand(text) {
+func remindOfClusterFlags(cmd *cobra.Command, hasCommands bool) {
+	if flags := changedFlags(cmd, clusterFlags...); len(flags) > 0 && hasCommands {
 		printNote(cmd, "Add "+shell.Command(flags...)+" to each command that uses Kubernetes.")
 	}
 }
 
-func printNote(cmd *cobra.Command, text string) {
-	fmt.Fprintln(cmd.ErrOrStderr(), strings.Join(terminal.Wrap(text, widthOf(cmd.ErrOrStderr())), "\n"))
+func printNote(cmd *cobra.Command, text string) { printStep(cmd, text, "") }
+
+func printStep(cmd *cobra.Command, text, command string) {
+	rows := terminal.Wrap(v1alpha1.ProblemStep{Text: text, Command: command}, widthOf(cmd.ErrOrStderr()))
+	fmt.Fprintln(cmd.ErrOrStderr(), strings.Join(rows, "\n"))
 }
 
 func widthOf(w io.Writer) int {

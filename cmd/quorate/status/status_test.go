@@ -246,7 +246,7 @@ func TestWrappedCommandsCanBePasted(t *testing.T) {
 		"Run: kubectl delete pods -n a -l b!=c": {"Run: kubectl delete pods -n a -l b!=c"},
 		"Run: kubectl delete pods -n a $NAME":   {"Run: kubectl delete pods -n a $NAME"},
 	} {
-		if got := terminal.Wrap(message, 40); !slices.Equal(got, want) {
+		if got := terminal.WrapMessage(message, 40); !slices.Equal(got, want) {
 			t.Errorf("got  %q\nwant %q", got, want)
 		}
 	}

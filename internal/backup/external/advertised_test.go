@@ -42,7 +42,7 @@ func TestAnotherClusterAtAdvertisedURLsIsNeverUsed(t *testing.T) {
 			following := NewTracker(Known{Endpoints: urlsAt("t"), MemberURLs: left}, network.read, clock.RealClock{})
 			survey := func() Source { return following.Survey(t.Context(), urlsAt("t"), Credentials{}) }
 			first := survey()
-			if s := survey(); !slices.Equal(s.cluster.usable, urlsAt("t")) || len(s.MemberURLs()) > 0 || s.OutdatedText() != "" {
+			if s := survey(); !slices.Equal(s.cluster.usable, urlsAt("t")) || len(s.MemberURLs()) > 0 || s.OutdatedProblem().Cause != "" {
 				t.Errorf("%s: while the endpoint responds, the tracker has %+v", name, s.cluster)
 			}
 			other.index, other.revision = other.index+100, other.revision+100

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/cert"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd/login"
@@ -143,21 +144,25 @@ func parseTLS(ca, certificate, key []byte, names settingNames) (certificates, er
 	return certificates{config, expiring}, nil
 }
 
-// ExpiryText returns the message of the condition CertificateExpiring, or "". For credentials from flags, it ignores
+// ExpiryProblem returns the problem of the condition CertificateExpiring, or zero. For credentials from flags, it ignores
 // secret, and also reports a renewal that cannot be loaded.
-func (c Credentials) ExpiryText(secret string, now time.Time) string {
+func (c Credentials) ExpiryProblem(secret string, now time.Time) v1alpha1.Problem {
 	current, err := c.current()
 	if err != nil {
-		return "The previous certificates are still in use, because their files cannot be loaded: " + conditions.Sentence(err)
+		return v1alpha1.Problem{
+			Cause: "The previous certificates are still in use, because their files cannot be loaded", Detail: conditions.OneLine(err),
+		}
 	}
 	e := current.expiring
 	if e == nil || e.NotAfter.Sub(now) > min(certificateNotice, e.NotAfter.Sub(e.NotBefore)/4) {
-		return ""
+		return v1alpha1.Problem{}
 	}
-	place, remedy := "Secret "+secret, "Renew the certificate, and update the Secret."
+	place, remedy := "Secret "+secret, "Renew the certificate, and update the Secret"
 	if c.isFromFlags {
-		place, remedy = "--cert or --cacert", "Renew the certificate. The new file is loaded automatically."
+		place, remedy = "--cert or --cacert", "Renew the certificate. The new file is loaded automatically"
 	}
-	return fmt.Sprintf("Certificate %.64q in %s is valid only until %s. Backups fail after that time. %s",
-		e.Subject.CommonName, place, conditions.Time(e.NotAfter), remedy)
+	return v1alpha1.Problem{
+		Cause: fmt.Sprintf("Certificate %.64q in %s is valid only until %s.", e.Subject.CommonName, place, conditions.Time(e.NotAfter)),
+		Risk:  "Backups fail after that time.", Steps: conditions.Do(remedy),
+	}
 }

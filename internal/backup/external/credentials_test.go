@@ -30,7 +30,7 @@ func TestExternalCredentials(t *testing.T) {
 		t.Errorf("got %+v", c)
 	}
 	for left, warns := range map[time.Duration]bool{31 * day: false, 29 * day: true, -day: true} {
-		if text := c.ExpiryText("etcd", c.expiring.NotAfter.Add(-left)); (text != "") != warns {
+		if text := c.ExpiryProblem("etcd", c.expiring.NotAfter.Add(-left)).Cause; (text != "") != warns {
 			t.Errorf("%s before the expiry, the warning is %q", left, text)
 		}
 	}

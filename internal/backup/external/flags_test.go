@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"k8s.io/client-go/util/cert"
+
+	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 func TestFlags(t *testing.T) {
@@ -54,7 +56,8 @@ func TestRenewedFilesAreReloaded(t *testing.T) {
 	expect := func(name string, at time.Time, warning string) {
 		t.Helper()
 		used := tracked{credentials: credentials}.options(endpoints[0]).TLS.Certificates[0].Leaf.DNSNames[0]
-		if text := credentials.ExpiryText("", at); used != name || !strings.Contains(text, warning) || (text == "") != (warning == "") {
+		text := conditions.Describe(credentials.ExpiryProblem("", at))
+		if used != name || !strings.Contains(text, warning) || (text == "") != (warning == "") {
 			t.Errorf("got %s and the warning %q, want %s and %q", used, text, name, warning)
 		}
 	}

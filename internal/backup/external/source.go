@@ -137,20 +137,26 @@ func (c Source) Cluster() (engine.Cluster, bool) {
 // IsTargeted is false, because no operation restores an external cluster.
 func (Source) IsTargeted(context.Context) (bool, error) { return false, nil }
 
-// OutdatedText explains why the endpoints need an update, or returns "".
-func (c Source) OutdatedText() string {
+// OutdatedProblem explains why the endpoints need an update, or is zero.
+func (c Source) OutdatedProblem() v1alpha1.Problem {
 	s := c.cluster
 	endpoints := s.credentials.names().endpoints
-	remedy := " Set " + endpoints + " to the current members."
+	remedy := "Set " + endpoints + " to the current members"
 	if len(s.memberURLs) > 0 { // A proxy does not list them.
-		remedy = " Set " + endpoints + " to the current members, which advertise " + conditions.List(s.memberURLs, maxNamed) + "."
+		remedy += ", which advertise " + conditions.List(s.memberURLs, maxNamed)
 	}
 	switch {
 	case s.failure != nil: // Ready reports it.
 	case len(s.strangers) > 0:
-		return "Another cluster, or a member that has lost data, responds at " + conditions.List(s.strangers, maxNamed) + ", and is not backed up." + remedy
+		return v1alpha1.Problem{
+			Cause:  "Another cluster, or a member that has lost data, responds at an endpoint, and is not backed up",
+			Detail: conditions.List(s.strangers, maxNamed), Steps: conditions.Do(remedy),
+		}
 	case s.hasLeftEndpoints:
-		return "No member responds at " + endpoints + ". Backups continue, but would stop after a restore." + remedy
+		return v1alpha1.Problem{
+			Cause: "No member responds at " + endpoints + ".", Risk: "Backups continue, but would stop after a restore.",
+			Steps: conditions.Do(remedy),
+		}
 	}
-	return ""
+	return v1alpha1.Problem{}
 }

@@ -104,7 +104,7 @@ func (s tracked) outline() string {
 }
 
 func (s tracked) options(url string) etcd.Options {
-	current, _ := s.credentials.current() // ExpiryText reports the error.
+	current, _ := s.credentials.current() // ExpiryProblem reports the error.
 	return etcd.Options{Endpoints: []string{url}, TLS: current.tls, Login: s.credentials.login}
 }
 

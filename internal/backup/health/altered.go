@@ -24,55 +24,65 @@ const (
 func (c *summary) reportAlterations() {
 	all := &c.Status.Conditions
 	if c.out.Catalog != nil {
-		SetChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, c.unprovedText(c.out.Catalog.Untrusted))
-		SetWarning(c, v1alpha1.ConditionConcurrentHistory, v1alpha1.ReasonChangedInStore, c.copyText(c.out.Catalog.ActiveCopy(c.Clock.Now())))
+		SetChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, c.untrustedProblem(c.out.Catalog.Untrusted))
+		copied := c.copyProblem(c.out.Catalog.ActiveCopy(c.Clock.Now()))
+		SetWarning(c, v1alpha1.ConditionConcurrentHistory, v1alpha1.ReasonChangedInStore, copied)
 	}
 	if len(c.out.Vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
-		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, vanishedText(c.out.Vanished, c.out.Remaining))
+		text := c.Explain(vanishedProblem(c.out.Vanished, c.out.Remaining))
+		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, text)
 	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil &&
 		c.Clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished)
 	}
 }
 
-func (c *summary) copyText(newest *backup.Entry) string {
+func (c *summary) copyProblem(newest *backup.Entry) v1alpha1.Problem {
 	if newest == nil {
-		return ""
+		return v1alpha1.Problem{}
 	}
-	return fmt.Sprintf("Another cluster with this backup's name and keys has written into the same prefix, most recently snapshot %s. "+
-		"One of the two may be a restored copy of the other. Quorate neither counts nor deletes the other cluster's snapshots. "+
-		"In the copy, %s.", newest.Name, c.Names.SeparateCopy)
+	return v1alpha1.Problem{
+		Cause:  "Another cluster with this backup's name and keys has written into the same prefix, most recently snapshot " + newest.Name + ".",
+		Detail: "One of the two may be a restored copy of the other",
+		Risk:   "Quorate neither counts nor deletes the other cluster's snapshots.",
+		Steps:  conditions.Do("In the copy, " + c.Names.SeparateCopy),
+	}
 }
 
-func (c *summary) unprovedText(all []backup.Untrusted) string {
+func (c *summary) untrustedProblem(all []backup.Untrusted) v1alpha1.Problem {
 	if len(all) == 0 {
-		return ""
+		return v1alpha1.Problem{}
 	}
 	var names []string
 	for _, u := range slices.Backward(all) {
 		names = append(names, u.Name)
 	}
-	last, otherwise := all[len(all)-1], "put the earlier secrets bundle back if you have replaced it, or restore a snapshot that you trust by name with --allow-unsigned"
-	check := "Check"
+	last := all[len(all)-1]
+	p := v1alpha1.Problem{
+		Cause:  "The store contains untrusted snapshots, which Quorate does not list, count or delete",
+		Detail: fmt.Sprintf("%s (%s: %s)", conditions.List(names, maxNamed), last.Name, conditions.OneLine(last.Why)),
+		Steps: conditions.Do("If you have replaced the secrets bundle, put the earlier secrets bundle back",
+			"If you need a snapshot that you trust, restore it by name with --allow-unsigned"),
+	}
 	if c.Kind != TalosKind {
-		check = "If another cluster with this name uses the prefix, keep them, and give each backup its own prefix. Otherwise, check"
-		otherwise = "add the age identity that they were taken with to " + c.Names.Identities + ", below the current identity"
+		p.Steps = conditions.Do("If another cluster with this name uses the prefix, keep them, and give each backup its own prefix",
+			"If they are this backup's, add the age identity that they were taken with to "+c.Names.Identities+", below the current identity")
 	}
-	return fmt.Sprintf("The store contains untrusted %s, which Quorate does not list, count or delete (%s: %s). "+
-		"%s who has write access to the store and delete them, or %s.", some(names), last.Name, conditions.OneLine(last.Why), check, otherwise)
+	p.Steps = append(p.Steps, conditions.Do("Otherwise, check who has write access to the store and delete them")...)
+	return p
 }
 
-func vanishedText(names []string, left *backup.Entry) string {
-	newest := "no snapshot remains"
+func vanishedProblem(names []string, left *backup.Entry) v1alpha1.Problem {
+	risk := "No snapshot remains."
 	if left != nil {
-		newest = "the latest remaining snapshot is " + left.Name
+		risk = "The latest remaining snapshot is " + left.Name + "."
 	}
-	return fmt.Sprintf("The store has lost %s, which Quorate did not delete; %s. Check the bucket's lifecycle rules and who has write access.", some(names), newest)
+	return v1alpha1.Problem{
+		Cause: "The store has lost snapshots that Quorate did not delete", Detail: conditions.List(names, maxNamed), Risk: risk,
+		Steps: conditions.Do("Check the bucket's lifecycle rules and who has write access"),
+	}
 }
-
-// some names the first few and counts the others.
-func some(names []string) string { return "snapshots " + conditions.List(names, maxNamed) }
 
 // warnOfAltered records an event for each of these conditions whose message is new.
 func (c *summary) warnOfAltered(was []metav1.Condition) {
@@ -85,8 +95,9 @@ func (c *summary) warnOfAltered(was []metav1.Condition) {
 	}
 }
 
-// SetChangedInStore sets a condition, or removes it if text is empty.
-func SetChangedInStore(f Conditions, kind, text string) {
+// SetChangedInStore sets a condition, or removes it if the problem has no cause.
+func SetChangedInStore(f Conditions, kind string, p v1alpha1.Problem) {
+	text := f.Explain(p)
 	if text == "" {
 		f.RemoveConditions(kind)
 		return

@@ -27,6 +27,8 @@ type Conditions interface {
 	Condition(kind string) *metav1.Condition
 	SetCondition(kind string, is bool, reason, message string)
 	RemoveConditions(kinds ...string)
+	// Explain returns the message of a problem, and keeps its parts for status.problems.
+	Explain(v1alpha1.Problem) string
 	Record(eventType, reason, text string)
 	Warn(reason, text string)
 }

@@ -127,7 +127,7 @@ func (c *summary) warnOfLowSpace() {
 		return
 	}
 	text := snapshot.RoomWarning(cmp.Or(c.Scratch, os.TempDir()), c.out.Catalog.Taken[0].PlainSize)
-	SetWarning(c, v1alpha1.ConditionScratchSpaceLow, v1alpha1.ReasonDatabaseGrowing, text)
+	SetWarning(c, v1alpha1.ConditionScratchSpaceLow, v1alpha1.ReasonDatabaseGrowing, v1alpha1.Problem{Cause: text})
 }
 
 // recordReady records an event for a change of Ready.
@@ -163,8 +163,9 @@ func (c *summary) judgeRecording(hasRecorder bool) {
 	}
 }
 
-// SetWarning sets a condition that is present only while it has a text, and records an event when it appears.
-func SetWarning(f Conditions, kind, reason, text string) {
+// SetWarning sets a condition that is present only while its problem has a cause, and records an event when it appears.
+func SetWarning(f Conditions, kind, reason string, p v1alpha1.Problem) {
+	text := f.Explain(p)
 	if text == "" {
 		f.RemoveConditions(kind)
 		return

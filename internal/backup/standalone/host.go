@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/backup/external"
 	"github.com/quorate/quorate/internal/backup/health"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/conditions"
 )
 
@@ -93,22 +94,22 @@ func (r *runner) report(out *engine.Outcome) {
 
 func (r *runner) reportSource(catalog *backup.Catalog) {
 	r.logOtherCommands(catalog)
-	replaced := ""
+	var replaced v1alpha1.Problem
 	if len(catalog.EarlierUIDs()) > 0 && time.Since(r.Since()) < replacedFor {
-		replaced = fmt.Sprintf("At %s, Quorate found that the cluster was restored, emptied or replaced, or that another writer uses this "+
-			"--name and --store. It backs up the new data, and keeps all earlier snapshots. To list them, run %s.",
+		replaced.Cause = fmt.Sprintf("At %s, Quorate found that the cluster was restored, emptied or replaced, or that another writer uses "+
+			"this --name and --store. It backs up the new data, and keeps all earlier snapshots. To list them, run %s.",
 			conditions.Time(r.Since()), listCommand)
 	}
-	set := func(kind, text string) { health.SetWarning(conditionsOf{r.input.Status}, kind, kind, text) }
-	set(v1alpha1.ConditionCertificateExpiring, r.config.Credentials.ExpiryText("", time.Now()))
-	set(v1alpha1.ConditionEndpointsOutdated, r.OutdatedText())
+	set := func(kind string, p v1alpha1.Problem) { health.SetWarning(conditionsOf{r.input.Status}, kind, kind, p) }
+	set(v1alpha1.ConditionCertificateExpiring, r.config.Credentials.ExpiryProblem("", time.Now()))
+	set(v1alpha1.ConditionEndpointsOutdated, r.OutdatedProblem())
 	set(v1alpha1.ConditionClusterReplaced, replaced)
 }
 
 func (r *runner) reporter(status *engine.Status) health.Reporter {
 	return health.Reporter{
 		Conditions: conditionsOf{status}, Status: status, Engine: &r.engine, Metrics: r.config.Metrics, Clock: r.input.Clock,
-		Kind: health.ExternalKind, Names: backup.FlagNames, Policy: r.config.Policy,
+		Kind: health.ExternalKind, Names: setting.Flags, Policy: r.config.Policy,
 		Created: r.input.Settings.Created, Scratch: r.config.Scratch,
 	}
 }

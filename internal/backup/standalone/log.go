@@ -133,6 +133,8 @@ func (c conditionsOf) RemoveConditions(kinds ...string) {
 	}
 }
 
+func (conditionsOf) Explain(p v1alpha1.Problem) string { return conditions.Describe(p) }
+
 func (conditionsOf) Record(_, _, _ string) {}
 
 func (conditionsOf) Warn(_, _ string) {}

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/backup/external"
 	"github.com/quorate/quorate/internal/backup/health"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/progress"
@@ -108,7 +109,7 @@ func newRunner(c Config, log *slog.Logger) *runner {
 			Pool: snapshot.Etcds, Budget: budget, Cache: &backup.Cache{}, Version: c.Version,
 		},
 		Settings: engine.Settings{
-			Policy: c.Policy, Names: backup.FlagNames, Namespace: Namespace, Created: time.Now(), Generation: 1, Store: c.Location,
+			Policy: c.Policy, Names: setting.Flags, Namespace: Namespace, Created: time.Now(), Generation: 1, Store: c.Location,
 			Writer: c.Policy.Writer(c.Writer), OverridesRetention: c.OverridesRetention,
 			SnapshotCommand: snapshotCommand, RestoreCommand: func(timeline.State) string { return listCommand },
 		},

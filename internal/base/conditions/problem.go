@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
@@ -36,6 +38,14 @@ func Describe(p v1alpha1.Problem) string {
 	return Sentences(parts...) + last
 }
 
+// Lead returns a cause with what separates it from its detail.
+func Lead(cause string) string {
+	if strings.HasSuffix(cause, ".") {
+		return cause + " "
+	}
+	return cause + ": "
+}
+
 // WithMessage sets the message of a problem. If that is too long for a condition, the detail and then the cause are
 // shortened, so that the steps stay whole.
 func WithMessage(p v1alpha1.Problem) v1alpha1.Problem {
@@ -56,6 +66,40 @@ func FindProblem(problems []v1alpha1.Problem, message string) v1alpha1.Problem {
 		return *problems[i].DeepCopy()
 	}
 	return v1alpha1.Problem{Message: message, Cause: message}
+}
+
+// maxProblems and maxSteps are the most that status.problems, and one of its entries, can hold.
+const maxProblems, maxSteps = 16, 32
+
+// ListProblems returns status.problems: those of the known problems whose message is that of a condition, or one of more.
+func ListProblems(known []v1alpha1.Problem, all []metav1.Condition, more ...string) (listed []v1alpha1.Problem) {
+	var messages []string
+	for _, c := range all {
+		messages = append(messages, c.Message)
+	}
+	for _, message := range append(messages, more...) {
+		p := FindProblem(known, message)
+		isListed := slices.ContainsFunc(listed, func(earlier v1alpha1.Problem) bool { return earlier.Message == message })
+		if p.Cause != message && !isListed && len(listed) < maxProblems && len(p.Steps) <= maxSteps {
+			listed = append(listed, p)
+		}
+	}
+	return listed
+}
+
+// Do returns a step without a command for each text that is not empty.
+func Do(texts ...string) (steps []v1alpha1.ProblemStep) {
+	for _, text := range texts {
+		if text != "" {
+			steps = append(steps, v1alpha1.ProblemStep{Text: text})
+		}
+	}
+	return steps
+}
+
+// Run returns one step with a command.
+func Run(text, command string) []v1alpha1.ProblemStep {
+	return []v1alpha1.ProblemStep{{Text: text, Command: command}}
 }
 
 // WithPeriod ends a text with a period.

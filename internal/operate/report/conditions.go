@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/gate"
 )
@@ -25,12 +26,14 @@ type Item struct {
 
 	// code is set for an entry of status.lastErrors.
 	code v1alpha1.ErrorCode
+	// reason is set for a condition.
+	reason string
 	// steps are those that the reader of the status adds to the text.
 	steps []v1alpha1.ProblemStep
 }
 
 func itemOf(o client.Object, is State, c metav1.Condition) Item {
-	return Item{State: is, Text: c.Message, Since: c.LastTransitionTime.Time, Object: o}
+	return Item{State: is, Text: c.Message, Since: c.LastTransitionTime.Time, Object: o, reason: c.Reason}
 }
 
 // HeldItem says that a restore holds an object, and what happens once the object is released.
@@ -65,14 +68,14 @@ var attentionConditions = map[string]string{
 	v1alpha1.ConditionCARotationBlocked: "cannot rotate a CA",
 }
 
-func attentionItems(o client.Object, conditions []metav1.Condition) (out []Item) {
+func attentionItems(o client.Object, all []metav1.Condition) (out []Item) {
 	_, isHeld := gate.Held(o)
 	if isHeld {
 		held := HeldItem(o.GetName(), operate.ReleaseEffect(o))
-		held.Object, held.steps = o, run("To release it, run", commandFor(o, "quorate", "operation", "release"))
+		held.Object, held.steps = o, conditions.Run("To release it, run", commandFor(o, "quorate", "operation", "release"))
 		out = append(out, held)
 	}
-	for _, c := range conditions {
+	for _, c := range all {
 		switch what := attentionConditions[c.Type]; {
 		case isHeld && c.Reason == v1alpha1.ReasonHeldByRestore:
 		case what != "" && c.Status == metav1.ConditionTrue:
@@ -105,8 +108,8 @@ func isRolloutOverdue(o client.Object, c metav1.Condition) bool {
 }
 
 // addConditions needs the cluster's final state.
-func (c *Summary) addConditions(conditions []metav1.Condition) {
-	for _, condition := range conditions {
+func (c *Summary) addConditions(all []metav1.Condition) {
+	for _, condition := range all {
 		n := itemOf(c.object, State{Good, ReasonToWords(condition.Type)}, condition)
 		negated := "Not " + strings.ToLower(n.Label)
 		switch {
@@ -133,7 +136,7 @@ func (c *Summary) addConditions(conditions []metav1.Condition) {
 			c.hasReadyWarning = n.Severity <= Warn
 		}
 		if n.Severity == Busy && condition.Type != v1alpha1.ConditionQuorate {
-			c.work = append(c.work, n.Text)
+			c.work = append(c.work, conditions.Do(n.Text)...)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/preflight"
@@ -66,7 +67,7 @@ func (c *Summary) addLastReconcile(e *v1alpha1.Etcd) {
 		c.isOutdated = c.isOutdated || failed.Code == v1alpha1.ErrReconcile || failed.Code == v1alpha1.ErrTooLarge
 	}
 	if last := e.Status.LastOperation; last != nil && last.State != v1alpha1.StateSucceeded && c.State != BeingRestored {
-		c.work = append(c.work, cmp.Or(last.Activity, last.Description))
+		c.work = append(c.work, conditions.Do(cmp.Or(last.Activity, last.Description))...)
 	}
 }
 
@@ -82,7 +83,8 @@ func (c *Summary) addEtcdOperations(newestFirst []*v1alpha1.EtcdOperation) {
 }
 
 func (c *Summary) addOperation(op client.Object, message string) {
-	c.work = append(c.work, "Operation "+op.GetName(), message, "To follow it, run: "+commandFor(op, "quorate", "operation", "watch"))
+	c.work = slices.Concat(c.work, conditions.Do("Operation "+op.GetName(), message),
+		conditions.Run("To follow it, run", commandFor(op, "quorate", "operation", "watch")))
 }
 
 // SummarizeTalos includes the problems of the cluster's machines, backups and operations.
@@ -120,7 +122,7 @@ func SummarizeTalos(f TalosObjects) *Summary {
 	c.addConditions(status.Conditions)
 	c.space, c.deniedKinds = Space{Size: bytesOf(status.Space.Size), InUse: bytesOf(status.Space.InUse)}, f.deniedKinds
 	if status.Lock != nil && c.Activity == "" {
-		c.work = append(c.work, "The cluster is locked for: "+status.Lock.Operation)
+		c.work = append(c.work, conditions.Do("The cluster is locked for: "+status.Lock.Operation)...)
 	}
 	c.OfflineCommand = c.offlineCommand(f)
 	return c
@@ -156,9 +158,9 @@ func StepOf(op *v1alpha1.TalosOperation) string {
 // MachineState returns the most important fact about a machine.
 func MachineState(m *v1alpha1.TalosMachine) State {
 	_, held := gate.Held(m)
-	conditions := m.Status.Conditions
-	removal := meta.FindStatusCondition(conditions, v1alpha1.ConditionRemoval)
-	switch ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); {
+	all := m.Status.Conditions
+	removal := meta.FindStatusCondition(all, v1alpha1.ConditionRemoval)
+	switch ready := meta.FindStatusCondition(all, v1alpha1.ConditionReady); {
 	case held:
 		return State{Warn, "Held"}
 	case removal != nil:
@@ -171,9 +173,9 @@ func MachineState(m *v1alpha1.TalosMachine) State {
 		return unknownState
 	case ready.Reason == v1alpha1.ReasonMachineUnreachable:
 		return State{Bad, "Unreachable"}
-	case meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionWrongVoters):
+	case meta.IsStatusConditionTrue(all, v1alpha1.ConditionWrongVoters):
 		return State{Bad, "Wrong voters"}
-	case meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionRebootRequired):
+	case meta.IsStatusConditionTrue(all, v1alpha1.ConditionRebootRequired):
 		return State{Warn, "Reboot required"}
 	case ready.Status != metav1.ConditionTrue:
 		return State{Warn, ReasonToWords(ready.Reason)}

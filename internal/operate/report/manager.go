@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/operate"
@@ -37,6 +38,8 @@ type Manager struct {
 	LastSeen time.Time `json:"lastSeen,omitzero"`
 	Message  string    `json:"message"`
 
+	// Step has the text and the command of Message.
+	Step v1alpha1.ProblemStep `json:"-"`
 	// doctor is the command that checks the manager's installation.
 	doctor string
 }
@@ -53,20 +56,31 @@ func ReadManager(ctx context.Context, kube client.Reader, installation string) M
 	const unknown = "This status may be out of date. "
 	switch age := Now().Sub(m.LastSeen); {
 	case apierrors.IsForbidden(err):
-		m.Message = unknown + "To see whether a manager runs, you need the role quorate-viewer in namespace " + installation + "."
+		m.Step.Text = unknown + "To see whether a manager runs, you need the role quorate-viewer in namespace " + installation + "."
 	case client.IgnoreNotFound(err) != nil:
-		m.Message = fmt.Sprintf(unknown+"Cannot read the manager's Lease: %v.", operate.UnwrapURLError(err))
+		m.Step.Text = fmt.Sprintf(unknown+"Cannot read the manager's Lease: %v.", operate.UnwrapURLError(err))
 	case m.LastSeen.IsZero():
-		m.State, m.Message = ManagerAbsent, "No manager in namespace "+installation+" keeps this status current. "+
-			"If Quorate is installed elsewhere, pass --installation. Otherwise, run: "+m.doctor
+		m.State, m.Step.Text = ManagerAbsent, "No manager in namespace "+installation+" keeps this status current. "+
+			"If Quorate is installed elsewhere, pass --installation. Otherwise, run"
+		m.Step.Command = m.doctor
 	case age > ManagerAbsentAfter:
-		m.State, m.Message = ManagerAbsent, "No manager has kept this status current for "+FormatDuration(age)+". Run: "+m.doctor
+		m.State, m.Step.Text = ManagerAbsent, "No manager has kept this status current for "+FormatDuration(age)+". Run"
+		m.Step.Command = m.doctor
 	case age < -managerSilentAfter:
-		m.Message = unknown + "The manager's clock is ahead of this machine's by " + FormatDuration(-age) + " or more."
+		m.Step.Text = unknown + "The manager's clock is ahead of this machine's by " + FormatDuration(-age) + " or more."
 	case age > managerSilentAfter, ptr.Deref(election.Spec.HolderIdentity, "") == "":
-		m.Message = unknown + "No manager has led for " + FormatDuration(age) + ". If that lasts, run: " + m.doctor
+		m.Step.Text = unknown + "No manager has led for " + FormatDuration(age) + ". If that lasts, run"
+		m.Step.Command = m.doctor
 	default:
-		m.State, m.Message = ManagerRunning, "Running, seen "+FormatDuration(age)+" ago."
+		m.State, m.Step.Text = ManagerRunning, "Running, seen "+FormatDuration(age)+" ago."
 	}
+	m.Message = describeStep(m.Step)
 	return m
+}
+
+func describeStep(step v1alpha1.ProblemStep) string {
+	if step.Command == "" {
+		return step.Text
+	}
+	return step.Text + ": " + step.Command
 }

@@ -55,6 +55,9 @@ func (c *Summary) Problems(doctor string) []Problem {
 		}
 		p := c.problemOf(item)
 		i := slices.IndexFunc(out, func(earlier Problem) bool {
+			if isStall(earlier) && len(p.Steps) > 0 && p.Message != earlier.Message {
+				return false // The stall only quotes this problem, without its steps.
+			}
 			return earlier.Object == p.Object && (earlier.Reports(p.Message) || p.Cause != "" && earlier.Cause == p.Cause)
 		})
 		if i < 0 {
@@ -65,15 +68,40 @@ func (c *Summary) Problems(doctor string) []Problem {
 			out[i].Codes = append(out[i].Codes, item.code)
 		}
 	}
-	return out
+	return withoutRepeatedStall(out)
+}
+
+func isStall(p Problem) bool {
+	return p.Item.reason == v1alpha1.ReasonUnschedulable || p.Item.reason == v1alpha1.ReasonDeadlineExceeded
+}
+
+// withoutRepeatedStall merges the condition Stalled of a scale operation into the problem that has caused the stall.
+func withoutRepeatedStall(all []Problem) []Problem {
+	at := slices.IndexFunc(all, isStall)
+	if at < 0 {
+		return all
+	}
+	stall := all[at]
+	for i := range all {
+		p := &all[i]
+		shared := slices.IndexFunc(p.Steps, func(step v1alpha1.ProblemStep) bool { return slices.Contains(stall.Steps, step) })
+		if i == at || p.Object != stall.Object || shared < 0 && !stall.Reports(p.Message) {
+			continue
+		}
+		if shared >= 0 { // The stall's own steps lose nothing, so they precede the later ones, which may.
+			own := slices.DeleteFunc(stall.Steps, func(step v1alpha1.ProblemStep) bool { return slices.Contains(p.Steps, step) })
+			p.Steps = slices.Insert(p.Steps, shared+1, own...)
+			p.Message = conditions.Describe(p.Problem)
+		}
+		p.Title += ", and stalled"
+		p.Codes, p.Item.Label = append(p.Codes, stall.Codes...), p.Title
+		return slices.Delete(all, at, at+1)
+	}
+	return all
 }
 
 func (c *Summary) problemOf(item Item) Problem {
-	var known []v1alpha1.Problem
-	if e, ok := item.Object.(*v1alpha1.Etcd); ok {
-		known = e.Status.Problems
-	}
-	p := conditions.FindProblem(known, item.Text)
+	p := conditions.FindProblem(problemsOf(item.Object), item.Text)
 	if len(item.steps) > 0 {
 		p.Steps = append(p.Steps, item.steps...)
 		p.Message = conditions.Describe(p)
@@ -83,8 +111,20 @@ func (c *Summary) problemOf(item Item) Problem {
 	}
 }
 
-func run(text, command string) []v1alpha1.ProblemStep {
-	return []v1alpha1.ProblemStep{{Text: text, Command: command}}
+func problemsOf(o client.Object) []v1alpha1.Problem {
+	switch o := o.(type) {
+	case *v1alpha1.Etcd:
+		return o.Status.Problems
+	case v1alpha1.Backup:
+		return o.BackupStatus().Problems
+	case *v1alpha1.TalosCluster:
+		return o.Status.Problems
+	case *v1alpha1.TalosMachine:
+		return o.Status.Problems
+	case *v1alpha1.TalosOperation:
+		return o.Status.Problems
+	}
+	return nil
 }
 
 func (c *Summary) quorumItems(doctor string) []Item {
@@ -93,7 +133,7 @@ func (c *Summary) quorumItems(doctor string) []Item {
 	case c.State == unknownState:
 		item.State = State{Warn, "The state is unknown"}
 		if c.Since.IsZero() {
-			item.steps = run("If that lasts, check that a manager serves this namespace", doctor)
+			item.steps = conditions.Run("If that lasts, check that a manager serves this namespace", doctor)
 		}
 	case !c.Down():
 		return nil
@@ -108,12 +148,13 @@ func (c *Summary) talosQuorumSteps() []v1alpha1.ProblemStep {
 	if c.Count.Voters > 0 {
 		back += fmt.Sprintf(" until %d of %d voters respond", c.Count.Quorum, c.Count.Voters)
 	}
-	steps := run(back+". Check the consoles of the control plane nodes, and that ports 50000 and 2379 are reachable", "")
+	steps := conditions.Do(back + ". Check the consoles of the control plane nodes, and that ports 50000 and 2379 are reachable")
 	if c.OfflineCommand == "" {
 		return steps
 	}
-	return append(steps, run("Only if the nodes are permanently lost, restore without them, which loses all writes that have not reached "+
-		"the object store. Exclude each lost node with --without, and run this command, which shows its plan first", c.OfflineCommand)...)
+	return append(steps, conditions.Run("Only if the nodes are permanently lost, restore without them, which loses all writes that have "+
+		"not reached the object store. Exclude each lost node with --without, and run this command, which shows its plan first",
+		c.OfflineCommand)...)
 }
 
 // memberItems reports unhealthy members while Ready does not, as when Ready describes the wait for a snapshot.
@@ -143,14 +184,14 @@ func (c *Summary) backupItems() (out []Item) {
 			add(" is failing", b.Failure)
 		} else if isOverdue(b.Object) && !c.IsStopped() {
 			add(" is overdue", "A scheduled snapshot is missing or not verified.",
-				run("To take one, run", commandFor(b.Object, "quorate", "backup", "now"))...)
+				conditions.Run("To take one, run", commandFor(b.Object, "quorate", "backup", "now"))...)
 		}
 		if r := b.Recording; r != nil && r.State.Severity <= Warn {
 			add(": "+strings.ToLower(r.State.Label), r.Message)
 		}
 		if b.restorable.Time.IsZero() && len(b.Newest) > 0 && c.State != BeingRestored {
 			add(" has no default for a restore", "A restore may have to name its snapshot.",
-				run("To list the snapshots, run", commandFor(b.Object, "quorate", "backup", "list"))...)
+				conditions.Run("To list the snapshots, run", commandFor(b.Object, "quorate", "backup", "list"))...)
 		}
 	}
 	return out
@@ -169,7 +210,8 @@ func (c *Summary) otherItems(doctor string) (out []Item) {
 			"If most of it is in use, delete keys, keep less history with spec.etcd.autoCompaction, or increase spec.etcd.quota.")
 	}
 	if c.isOutdated {
-		add("The status is out of date", "The manager has not finished a check with the current spec.", run("If that lasts, run", doctor)...)
+		add("The status is out of date", "The manager has not finished a check with the current spec.",
+			conditions.Run("If that lasts, run", doctor)...)
 	}
 	if len(c.deniedKinds) > 0 {
 		add("The status is incomplete", DescribeDenied(c.deniedKinds))

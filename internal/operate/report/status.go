@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 // Status is what quorate status prints.
@@ -34,6 +35,8 @@ type Cluster struct {
 	RestorePoint RestorePoint  `json:"restorePoint,omitzero"`
 	Running      []string      `json:"running,omitempty"`
 	Problems     []Problem     `json:"problems"`
+	// Work has the texts and the commands of Running.
+	Work []v1alpha1.ProblemStep `json:"-"`
 }
 
 // MemberState is a row in the table of members.
@@ -103,12 +106,15 @@ func clusterOf(s *Summary, manager Manager) Cluster {
 		isLeader := m.Leader && c.MayFail != nil
 		c.MemberStates = append(c.MemberStates, MemberState{m.Name, m.ID, m.State.Label, m.Role, isLeader, m.Version, m.DatabaseSize})
 	}
-	work := append([]string{s.Activity}, s.work...)
-	for _, text := range work {
+	work := append(conditions.Do(s.Activity), s.work...)
+	for _, step := range work {
+		text := describeStep(step)
 		isRepeated := slices.Contains(c.Running, text) || slices.ContainsFunc(c.Problems, func(p Problem) bool { return p.Reports(text) }) ||
-			slices.ContainsFunc(work, func(other string) bool { return len(other) > len(text) && includes(other, text) })
-		if text != "" && !isRepeated && manager.State != ManagerAbsent {
-			c.Running = append(c.Running, text)
+			slices.ContainsFunc(work, func(other v1alpha1.ProblemStep) bool {
+				return len(other.Text) > len(text) && includes(other.Text, text)
+			})
+		if !isRepeated && manager.State != ManagerAbsent {
+			c.Running, c.Work = append(c.Running, text), append(c.Work, step)
 		}
 	}
 	return c

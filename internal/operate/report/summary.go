@@ -53,7 +53,7 @@ type Summary struct {
 	object client.Object
 	space  Space
 	// work has the messages about work in progress, and warnings has the problems of machines and operations.
-	work     []string
+	work     []v1alpha1.ProblemStep
 	warnings []Item
 	// deniedKinds are the kinds of the cluster's objects that the user may not list.
 	deniedKinds []string

@@ -8,8 +8,39 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/operate/report"
+	"github.com/quorate/quorate/internal/operate/report/terminal"
 )
+
+// Of returns what quorate status prints for the first cluster of an inventory.
+func Of(in report.Inventory) string {
+	manager := report.Manager{State: report.ManagerRunning, Step: v1alpha1.ProblemStep{Text: "Running."}}
+	return terminal.Screen(report.StatusOf(&in, manager).Clusters[0], manager, terminal.Width)
+}
+
+// OfTalos is Of for an object of a TalosCluster that reports nothing itself.
+func OfTalos(o client.Object) string {
+	var in report.Inventory
+	var cluster v1alpha1.LocalRef
+	switch o := o.(type) {
+	case *v1alpha1.TalosMachine:
+		in.Machines.Items, cluster = append(in.Machines.Items, *o), o.Spec.ClusterRef
+	case *v1alpha1.TalosEtcdBackup:
+		in.Backups.Items, cluster = append(in.Backups.Items, *o), o.Spec.ClusterRef
+	case *v1alpha1.TalosOperation:
+		in.Operations.Items, cluster = append(in.Operations.Items, *o), o.Spec.ClusterRef
+	}
+	in.Clusters.Items = []v1alpha1.TalosCluster{{
+		ObjectMeta: metav1.ObjectMeta{Namespace: o.GetNamespace(), Name: cluster.Name},
+		Status:     v1alpha1.TalosClusterStatus{Conditions: []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}}},
+	}}
+	return Of(in)
+}
 
 // Check fails the test unless the output has at most 30 lines of 100 columns, reaches each problem's first step within three
 // lines, has the texts wherever its lines break, and has a command with the given beginning on lines of its own.

@@ -52,7 +52,7 @@ func TestWrongVotersAreReportedAndCured(t *testing.T) {
 		t.Fatalf("after the second restart, the condition is %+v", wrong)
 	}
 	t.Log(wrong.Message)
-	if want := "`talosctl -n " + affected.IP + " etcd snapshot "; !strings.Contains(wrong.Message, want) {
+	if want := "(talosctl -n " + affected.IP + " etcd snapshot "; !strings.Contains(wrong.Message, want) {
 		t.Fatalf("the message lacks %s", want)
 	}
 	f.saveSnapshot(affected)
@@ -140,8 +140,9 @@ func (f *fleet) wantNoWrongVoters() {
 	}
 }
 
-// printedCommand ends a wipe at its backtick, to skip the command for an ETCD partition, which these nodes do not have.
-var printedCommand = regexp.MustCompile(`talosctl -n (\S+) (?:reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL\x60|etcd remove-member (\w+))`)
+// printedCommand ends a wipe at the end of its step, to skip the command for an ETCD partition, which these nodes do not have.
+var printedCommand = regexp.MustCompile(
+	`talosctl -n (\S+) (?:reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL(?:\)|$)|etcd remove-member (\w+))`)
 
 // runPrintedCommand makes the call of the talosctl command in a message.
 func (f *fleet) runPrintedCommand(message string) {

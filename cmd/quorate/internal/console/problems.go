@@ -15,7 +15,9 @@ func (d *details) showProblemsOnce() {
 	problems := d.Problems("quorate doctor")
 	for i, p := range problems {
 		item := withLink(p.Item)
-		item.Text, item.Steps = conditions.Describe(v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail, Risk: p.Risk}), p.Steps
+		if item.Steps = p.Steps; len(p.Steps) > 0 {
+			item.Text = conditions.Describe(v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail, Risk: p.Risk})
+		}
 		if i == 0 && d.Down() {
 			d.Outage, problems[i].Title = item, d.Name+" is not quorate"
 		} else {

@@ -3,6 +3,7 @@ package terminal
 import (
 	"strings"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate/report"
 )
@@ -23,11 +24,9 @@ func overrideRows(c report.Cluster, width int) (rows []string) {
 	return rows
 }
 
-// removableRows does not use Wrap for the details, because that would show a command in a user's text as one to paste.
 func removableRows(heading, details, command string, width int) []string {
 	rows := append([]string{""}, screen.Wrap(sanitize(heading), indent, width)...)
-	body := screen.Wrap(sanitize(details+" To remove it, run:"), "", width-len(indent))
-	for _, row := range append(body, wrapCommand(sanitize(command), width-len(indent))...) {
+	for _, row := range Wrap(v1alpha1.ProblemStep{Text: details + " To remove it, run", Command: command}, width-len(indent)) {
 		rows = append(rows, indent+row)
 	}
 	return rows

@@ -52,7 +52,7 @@ func hasStepsOf(earlier, p report.Problem) bool {
 }
 
 func hasCommand(p v1alpha1.Problem) bool {
-	_, isInCause := wrap(p.Cause, Width)
+	_, isInCause := wrapMessage(p.Cause, Width)
 	return isInCause || slices.ContainsFunc(p.Steps, func(step v1alpha1.ProblemStep) bool { return step.Command != "" })
 }
 
@@ -60,22 +60,22 @@ func hasCommand(p v1alpha1.Problem) bool {
 // cause if they fit into the rows that may precede the first step, and otherwise follow the steps.
 func problemBody(p v1alpha1.Problem, lead, width int) []string {
 	above := v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail}
-	fits := func() bool { return len(Wrap(conditions.Describe(above), width)) <= lead }
+	fits := func() bool { return len(WrapMessage(conditions.Describe(above), width)) <= lead }
 	var below []string
 	if p.Detail != "" && !fits() {
-		above.Detail, below = "", Wrap("Details: "+conditions.WithPeriod(p.Detail), width)
+		above.Cause, above.Detail = conditions.WithPeriod(p.Cause), ""
+		below = WrapMessage("Details: "+conditions.WithPeriod(p.Detail), width)
 	}
 	if above.Risk = p.Risk; p.Risk != "" && !fits() {
-		above.Risk, below = "", append(below, Wrap("At risk: "+p.Risk, width)...)
+		above.Risk, below = "", append(below, screen.Wrap(sanitize("At risk: "+p.Risk), "", width)...)
 	}
-	rows := Wrap(conditions.Describe(above), width)
+	rows := WrapMessage(conditions.Describe(above), width)
 	for i, step := range p.Steps {
 		label := fmt.Sprintf("%d. ", i+1)
-		stepRows := Wrap(conditions.WithPeriod(step.Text), width-len(label))
-		if step.Command != "" {
-			stepRows = append(Wrap(step.Text+":", width-len(label)), wrapCommand(sanitize(step.Command), width-len(label))...)
+		if step.Command == "" {
+			step.Text = conditions.WithPeriod(step.Text)
 		}
-		for _, row := range stepRows {
+		for _, row := range wrapStep(step, width-len(label)) {
 			rows, label = append(rows, label+row), strings.Repeat(" ", len(label))
 		}
 	}

@@ -11,6 +11,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate/report"
@@ -25,18 +27,18 @@ const labelWidth = 10
 // Screen describes one cluster. The problems come last, where they stay visible on a small terminal.
 func Screen(c report.Cluster, manager report.Manager, width int) string {
 	rows := screen.Wrap(sanitize(fmt.Sprintf("%s %s/%s: %s", c.Kind, c.Namespace, c.Name, c.Label)), "  ", width)
-	fact := func(label string, texts ...string) {
-		for _, text := range texts {
-			for _, row := range Wrap(text, width-labelWidth) {
+	fact := func(label string, steps ...v1alpha1.ProblemStep) {
+		for _, step := range steps {
+			for _, row := range wrapStep(step, width-labelWidth) {
 				rows, label = append(rows, fmt.Sprintf("%-*s%s", labelWidth, label, row)), ""
 			}
 		}
 	}
-	fact("Manager:", manager.Message)
-	fact("Quorum:", describeQuorum(c))
-	fact("Database:", describeSpace(c.Space))
-	fact("Restore:", describeLoss(c))
-	fact("Running:", c.Running...)
+	fact("Manager:", manager.Step)
+	fact("Quorum:", conditions.Do(describeQuorum(c))...)
+	fact("Database:", conditions.Do(describeSpace(c.Space))...)
+	fact("Restore:", conditions.Do(describeLoss(c))...)
+	fact("Running:", c.Work...)
 	if len(c.MemberStates) > 0 {
 		rows = append(rows, "", memberTable(c.MemberStates))
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/screen"
 )
 
@@ -20,23 +21,36 @@ var (
 	prose = regexp.MustCompile(` (and|or|to|if|for|with|then|before|after|again|instead|shows|lists|names|on|in|as|is)( |$)`)
 )
 
-var commandStart = regexp.MustCompile(`\b(kubectl|quorate|talosctl|etcdctl) [a-z-]`)
-
-// MentionsCommand reports whether a text has a command, complete or not.
-func MentionsCommand(text string) bool { return commandStart.MatchString(text) }
-
 // glue stands for a space at which no row may end. The screen never shows this character, so a sanitized text has none.
 const glue = "\x00"
 
-// Wrap breaks a message into rows of at most width characters, so that each command in it can be pasted. A complete command gets
-// rows of its own, which backslashes continue. Any other command stays on one row of its sentence. No word is broken.
-func Wrap(message string, width int) []string {
-	rows, _ := wrap(message, width)
+// Wrap breaks a text into rows of at most width characters. Its command, if it has one, gets rows of its own, which
+// backslashes continue. No word is broken.
+func Wrap(step v1alpha1.ProblemStep, width int) []string {
+	if step.Command == "" {
+		return screen.Wrap(sanitize(step.Text), "", width)
+	}
+	return append(screen.Wrap(sanitize(step.Text+":"), "", width), wrapCommand(sanitize(step.Command), width)...)
+}
+
+// wrapStep is Wrap for a step whose text may be from a status.
+func wrapStep(step v1alpha1.ProblemStep, width int) []string {
+	if step.Command == "" {
+		return WrapMessage(step.Text, width)
+	}
+	return Wrap(step, width)
+}
+
+// WrapMessage is Wrap for a text from a status that does not say what its commands are, such as any message of an older manager.
+// A line break would make a pasted command do something else, so it finds them. A complete command gets rows of its own, and
+// any other stays on one row of its sentence.
+func WrapMessage(message string, width int) []string {
+	rows, _ := wrapMessage(message, width)
 	return rows
 }
 
-// wrap also reports whether the message has a complete command.
-func wrap(message string, width int) (rows []string, hasCommand bool) {
+// wrapMessage also reports whether the message has a complete command.
+func wrapMessage(message string, width int) (rows []string, hasCommand bool) {
 	var text string
 	flush := func() {
 		if text = strings.TrimSpace(text); text != "" {

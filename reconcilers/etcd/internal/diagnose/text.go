@@ -25,14 +25,7 @@ func Count[N int | int32](n N, noun string) string {
 type steps = []v1alpha1.ProblemStep
 
 // do returns a step without a command for each text that is not empty.
-func do(texts ...string) (out steps) {
-	for _, text := range texts {
-		if text != "" {
-			out = append(out, v1alpha1.ProblemStep{Text: text})
-		}
-	}
-	return out
-}
+func do(texts ...string) steps { return conditions.Do(texts...) }
 
 // appendNew appends the steps that a list does not have yet.
 func appendNew(all, more steps) steps {

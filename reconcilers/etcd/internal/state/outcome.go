@@ -46,8 +46,6 @@ type Outcome struct {
 
 	// Failures become status.lastErrors. The first one is the message of the Ready condition.
 	Failures []Failure
-	// Problems are those that Explain has described.
-	Problems []v1alpha1.Problem
 	// Activity is the work in progress, for status.lastOperation. SetActivity and Await set it.
 	Activity Activity
 	// Rolling is set while pods still have to be restarted. The Etcd is not Ready meanwhile.
@@ -66,14 +64,6 @@ type Outcome struct {
 	RestartBlocked bool
 	// SecretMissing keeps the rolling update from restarting a pod that serves, because it would not start again.
 	SecretMissing bool
-}
-
-// Explain returns the message of a problem, for a condition or a failure. status.problems gets the problem's parts
-// if the message is in the final status.
-func (o *Outcome) Explain(p v1alpha1.Problem) string {
-	p = conditions.WithMessage(p)
-	o.Problems = append(o.Problems, p)
-	return p.Message
 }
 
 // Failure is an entry of status.lastErrors.

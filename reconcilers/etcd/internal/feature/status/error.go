@@ -34,7 +34,6 @@ func (r *Reconciler) ReportFailure(ctx context.Context, failure state.Failure) e
 	out.Activity = state.Activity{}
 	r.setLastErrors()
 	r.setLastOperation()
-	r.setProblems()
 	out.Metrics.ObserveStatus(r.State.Etcd)
 	return out.WriteStatus(ctx)
 }

@@ -20,8 +20,6 @@ import (
 const (
 	// maxErrors is the most that status.lastErrors can hold.
 	maxErrors = 10
-	// maxProblems and maxSteps are the most that status.problems, and one of its entries, can hold.
-	maxProblems, maxSteps = 16, 32
 	// observedInterval is how often the time of a lasting error is updated.
 	observedInterval = time.Minute
 )
@@ -70,7 +68,7 @@ func (r *Reconciler) Update(context.Context) error {
 	r.setLastErrors()
 	r.setLastOperation()
 	r.setProgress()
-	r.setProblems()
+	r.Out.ListProblems()
 	r.Out.Metrics.ObserveMembers(s.Etcd, s.View)
 	r.Out.Metrics.ObserveStatus(s.Etcd)
 	return nil
@@ -100,26 +98,6 @@ func (r *Reconciler) setLastErrors() {
 		}
 	}
 	r.Out.Status.LastErrors = after
-}
-
-// setProblems lists the parts of the messages that the status has. A condition may be that of an earlier reconcile.
-func (r *Reconciler) setProblems() {
-	status := r.Out.Status
-	known := slices.Concat(r.Out.Problems, status.Problems)
-	status.Problems = nil
-	add := func(message string) {
-		p := conditions.FindProblem(known, message)
-		isListed := slices.ContainsFunc(status.Problems, func(listed v1alpha1.Problem) bool { return listed.Message == message })
-		if p.Cause != message && !isListed && len(status.Problems) < maxProblems && len(p.Steps) <= maxSteps {
-			status.Problems = append(status.Problems, p)
-		}
-	}
-	for _, c := range status.Conditions {
-		add(c.Message)
-	}
-	for _, e := range status.LastErrors {
-		add(e.Description)
-	}
 }
 
 func (r *Reconciler) setLastOperation() {
