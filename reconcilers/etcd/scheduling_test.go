@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/testing/edits"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 var preferred = edits.Edit{Name: "antiAffinity: Preferred", Do: func(s *v1alpha1.EtcdSpec) {
@@ -98,4 +99,53 @@ func TestScaleInBeforeTheClusterHasFormed(t *testing.T) {
 	l.passFor(time.Minute)
 	l.mustChange(g, edits.Class(edits.DefaultClass))
 	l.wantAsAsked()
+}
+
+// Stalled repeats what Quorate or Ready say of the same pods, and sharing a node helps only if the volumes are not the obstacle.
+func TestStalledScaleOutIsOneProblem(t *testing.T) {
+	const share = "spec.pod.antiAffinity: Preferred"
+	for name, c := range map[string]struct {
+		stall        func(*testing.T) *life
+		says         string
+		advisesShare bool
+	}{
+		"a creation without its StorageClass": {func(t *testing.T) *life {
+			l := lifeWithSettings(t, v1alpha1.EtcdConfig{})
+			l.mustChange(newGate(t), edits.Class(edits.MissingClass))
+			return l
+		}, "1. Check spec.storage.class", false},
+		"a scale-out without its StorageClass": {func(t *testing.T) *life {
+			l := lifeOnNodes(t, 3, 5)
+			l.mustChange(newGate(t), edits.Class(edits.MissingClass), edits.Replicas(5))
+			return l
+		}, "1. Check spec.storage.class", false},
+		"a creation without nodes": {func(t *testing.T) *life { return lifeOnNodes(t, 3, 1) }, "1. Each member needs its own node", true},
+		"a scale-out without nodes": {func(t *testing.T) *life {
+			l := lifeOnNodes(t, 3, 3)
+			l.mustChange(newGate(t), edits.Replicas(5))
+			return l
+		}, "1. Each member needs its own node", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := c.stall(t)
+			l.passFor(time.Minute)
+			for _, when := range []string{"at first", "after the progress deadline"} {
+				e := l.etcd()
+				stalled := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionStalled)
+				if stalled == nil {
+					l.fatal("the Etcd is not Stalled " + when)
+					return
+				}
+				if stalled.Reason == v1alpha1.ReasonUnschedulable && strings.Contains(stalled.Message, share) != c.advisesShare {
+					t.Errorf("Stalled says %q; want advice to share a node: %t", stalled.Message, c.advisesShare)
+				}
+				output := statusScreen(e)
+				if strings.Count(output, "Problem: ") != 1 || !strings.Contains(output, "stalled") {
+					t.Errorf("%s: want one problem, which says that the Etcd is stalled:\n%s", when, output)
+				}
+				statusscreen.Check(t, output, "kubectl ", c.says)
+				l.passFor(11 * time.Minute)
+			}
+		})
+	}
 }

@@ -56,6 +56,9 @@ func PodProblem(s *state.Observed, pod *corev1.Pod) Finding {
 }
 
 func schedulingRemedy(s *state.Observed, pod *corev1.Pod) string {
+	if awaitsVolume(s, pod) {
+		return provisioningRemedy(s, pod)
+	}
 	remedy := "Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage"
 	if slices.Contains(s.Mountable, pod.Name) {
 		remedy = "A ready node can still mount the volume, so do not delete the PVC, and uncordon that node if it is cordoned. " + remedy

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -40,37 +41,53 @@ func VoterLacksNode(s *state.Observed) bool {
 	return false
 }
 
-// UnschedulableScaleOut says why a scale-out cannot be scheduled, or is empty. The text stays while
+// UnschedulableScaleOut says why a scale-out cannot be scheduled, or is zero. The problem stays while
 // the new pods make way for a voter, so that the scale-out can still be given up.
-func UnschedulableScaleOut(s *state.Observed) string {
+func UnschedulableScaleOut(s *state.Observed) (p v1alpha1.Problem) {
 	if !s.IsScalingOut() {
-		return ""
+		return p
 	}
 	op := s.Etcd.Status.ScaleOperation
 	var names []string
-	cause, withheld := "", VoterLacksNode(s)
+	withheld := VoterLacksNode(s)
 	for i := int(op.From); i < int(op.To); i++ {
 		pod := s.Pod(i)
 		if rejected := Unschedulable(pod); rejected != nil && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor {
-			names, cause = append(names, pod.Name), rejected.Message
+			names, p.Detail = append(names, pod.Name), rejected.Message
 			if why := whyUnbound(s, s.PVC(i)).Text; why != "" {
-				cause = strings.TrimSuffix(cause, ".") + "; " + why
+				p.Detail = strings.TrimSuffix(p.Detail, ".") + "; " + why
+			}
+			if p.Steps = appendNew(p.Steps, memberProblem(s, pod).Steps); canShareNode(s, pod) {
+				p.Steps = appendNew(p.Steps, do("If there are too few nodes, let members share a node with spec.pod.antiAffinity: Preferred"))
 			}
 		}
 		withheld = withheld || !s.IsVoter(i) && (LacksNode(s, i) || pod.Spec.NodeName == "")
 	}
 	switch before := s.Condition(v1alpha1.ConditionStalled); {
 	case len(names) == 0 && withheld && before != nil && before.Reason == v1alpha1.ReasonUnschedulable:
-		return before.Message
+		return conditions.FindProblem(s.Etcd.Status.Problems, before.Message)
 	case len(names) == 0:
-		return ""
+		return p
+	case op.From > 0:
+		p.Steps = append(p.Steps, do(fmt.Sprintf("To give up the scale-out, set spec.replicas back to %d", op.From))...)
+	case !awaitsVolume(s, s.Pod(int(op.To)-1)): // Fewer members would lack their volumes too.
+		p.Steps = append(p.Steps, do("To start with fewer members, lower spec.replicas")...)
 	}
-	giveUp := fmt.Sprintf("set spec.replicas back to %d", op.From)
-	if op.From == 0 {
-		giveUp = "lower spec.replicas"
-	}
-	return fmt.Sprintf("Kubernetes cannot schedule %s: %s Add nodes or storage, let members share a node with spec.pod.antiAffinity: Preferred, or %s.",
-		strings.Join(names, ", "), WithPeriod(cause), giveUp)
+	p.Cause = "Kubernetes cannot schedule " + strings.Join(names, ", ")
+	return p
+}
+
+// canShareNode reports whether an unschedulable pod might get a node without the required anti-affinity.
+func canShareNode(s *state.Observed, pod *corev1.Pod) bool {
+	isTooLarge := lacksCapacity(pod) && !strings.Contains(Unschedulable(pod).Message, "anti-affinity")
+	return !render.PrefersAntiAffinity(s.Etcd) && !awaitsVolume(s, pod) && !isTooLarge
+}
+
+// awaitsVolume reports whether a pod is unschedulable because its PVC gets no volume.
+func awaitsVolume(s *state.Observed, pod *corev1.Pod) bool {
+	rejected := Unschedulable(pod)
+	return rejected != nil && (strings.Contains(rejected.Message, "unbound immediate PersistentVolumeClaims") ||
+		s.PodEvents[pod.Name].Obstacle.Reason == state.ReasonProvisioningFailed || whyUnbound(s, memberPVC(s, pod)).Text != "")
 }
 
 // ScaleOperation describes status.scaleOperation, which must be set.

@@ -10,6 +10,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -45,7 +46,7 @@ func TestUnboundPVCsAreExplained(t *testing.T) {
 		}
 		e.Spec.Replicas, e.Status.ScaleOperation = new(int32(2)), &v1alpha1.ScaleOperation{Type: v1alpha1.ScaleOut, From: 1, To: 2}
 		s.Pods = []corev1.Pod{*pod}
-		if got := UnschedulableScaleOut(s); !strings.Contains(got, c.want) {
+		if got := conditions.Describe(UnschedulableScaleOut(s)); !strings.Contains(got, c.want) {
 			t.Errorf("%s: a scale-out reports %q, want %q", name, got, c.want)
 		}
 	}

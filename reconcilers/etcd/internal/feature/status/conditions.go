@@ -141,10 +141,11 @@ func (r *Reconciler) setScaleProgress() {
 	out.Metrics.ObserveWait(s.Etcd, waited)
 	switch {
 	case waited >= s.ProgressDeadline():
-		out.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonDeadlineExceeded,
-			fmt.Sprintf("No progress for %s: %s", s.ProgressDeadline(), cmp.Or(out.Status.LastOperation.Description, diagnose.ScaleOperation(s))))
-	case unschedulable != "":
-		out.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonUnschedulable, unschedulable)
+		wait := cmp.Or(out.Status.LastOperation.Description, diagnose.ScaleOperation(s))
+		message = out.ExplainWith(fmt.Sprintf("No progress for %s", s.ProgressDeadline()), wait)
+		out.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonDeadlineExceeded, message)
+	case unschedulable.Cause != "":
+		out.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonUnschedulable, out.Explain(unschedulable))
 	default:
 		out.RemoveConditions(v1alpha1.ConditionStalled)
 	}
