@@ -123,7 +123,12 @@ func simulate(t *testing.T, seed uint64, key *snapshot.Key, scratch string) {
 	original.requestSnapshot()
 	s.pass(2 * time.Second)
 	isOrdinary := pick(s, true, false, false, false)
+	// Every tenth history also cuts the recorders off. That has a generator of its own, so that the others keep their steps.
+	outages := rand.New(rand.NewPCG(seed, 1))
 	for range 12 {
+		if seed%10 == 0 && outages.IntN(4) == 0 {
+			s.refuseWatches(!s.isWatchRefused.Load())
+		}
 		s.step(isOrdinary)
 		s.pass(pick(s, time.Second, 6*time.Second, 12*time.Second, 20*time.Second))
 		s.checkPromises()
@@ -353,6 +358,7 @@ func (s *simulation) settle() {
 	s.logf("the store works, and hours pass")
 	s.isFull.Store(false)
 	s.isUnreachable.Store(false)
+	s.isWatchRefused.Store(false)
 	s.pass(12 * time.Second)
 	for _, w := range s.sites {
 		w.offset.Store(int64(s.furthestAhead + 7*time.Hour)) // That ends every pause between two snapshots.

@@ -13,7 +13,7 @@ import (
 
 // chainOf returns the record of a chain that has only this segment.
 func chainOf(s *Segment) *timeline.Chain {
-	c := &timeline.Chain{Source: s.source, After: s.After, From: s.From, IsWhole: s.BeginsChain()}
+	c := &timeline.Chain{Source: s.source, After: s.After, From: s.From, Seen: s.From, IsWhole: s.BeginsChain()}
 	c.WasCurrent = (s.BeginsChain() || s.Exact.Equal(s.From)) && !s.isAheadOfClock()
 	extend(c, s)
 	return c
@@ -22,6 +22,9 @@ func chainOf(s *Segment) *timeline.Chain {
 // extend adds a segment with a later Until. The last upload of a former leader may not be the furthest.
 func extend(c *timeline.Chain, s *Segment) {
 	c.Until = s.Until
+	if isClockStep := s.Last == s.After && s.isBehind(); !isClockStep {
+		c.Seen = s.Until
+	}
 	if s.Last > c.Last {
 		c.Reached = s.Until
 	}

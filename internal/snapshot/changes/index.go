@@ -248,9 +248,10 @@ func (x *Index) Problems() []Problem {
 	all, before := slices.Clone(x.rejected), map[timeline.Source]*node{}
 	reached := int64(0)
 	for _, n := range x.nodes {
-		// Retention deletes the oldest segments first, so it leaves none before a hole.
+		// Retention deletes the oldest segments first, so it leaves none before a hole, except those of a timeline that it spares.
 		p := before[n.source]
-		if n.parent == nil && !n.BeginsChain() && p != nil && !p.Until.After(n.From) && !p.chain.Timeline.IsSiblingOf(n.chain.Timeline) {
+		isOneTimeline := p != nil && !isAcrossRestore(p.Last, n.After) && !p.chain.Timeline.IsSiblingOf(n.chain.Timeline)
+		if n.parent == nil && !n.BeginsChain() && isOneTimeline && !p.Until.After(n.From) {
 			all = append(all, Problem{n.From, fmt.Sprintf("a segment is missing between %s (revision %d) and %s (revision %d)", stamp(p.Until), p.Last, stamp(n.From), n.After)})
 		}
 		before[n.source], reached = n, max(reached, n.Last)

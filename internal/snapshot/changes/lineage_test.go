@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
@@ -122,6 +123,19 @@ func TestLatestStateWithLineages(t *testing.T) {
 			w.source.EtcdUID = "second"
 			w.describeWithLineage(20, 20)
 		}, "", "20"},
+		"a snapshot is below a chain without a base": {true, func(w *world) {
+			w.describeWithLineage(5, 5)
+			w.begin(34)
+			w.record(39)
+			w.describeWithLineage(40, 30)
+		}, "", "[30 5]"},
+		"the clock is set while the recorder has not seen a restore": {true, func(w *world) {
+			w.begin(10)
+			w.record(11)
+			w.describeWithLineage(11, 11)
+			w.describeWithLineage(20, bump+20)
+			w.write(time.Time{}, func(s *Writer) { s.MarkClockStep(at(50)) })
+		}, "11-11 r11-11", "1000000020"},
 		"a restore records from its first part": {true, func(w *world) {
 			w.describeWithLineage(10, 10)
 			w.begin(10)

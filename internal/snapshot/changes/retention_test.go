@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
@@ -189,5 +190,23 @@ func TestInterruptedExpiryGivesNoChainABase(t *testing.T) {
 		if problems := w.index().Problems(); len(problems) > 0 {
 			t.Errorf("after %d deletions: %v", deletions, problems)
 		}
+	}
+}
+
+// A Talos cluster keeps its source when it is restored, and the retention spares the timeline from before the restore for a week.
+func TestSparedTimelineLeavesNoHole(t *testing.T) {
+	const bump = snapshot.RevisionBump
+	w := newWorld(t)
+	usual(w)
+	w.position = Position{Revision: bump, Time: at(50)}
+	w.catchUp(bump+1, 51, at(51))
+	w.describe(52, revision(bump+1))
+	w.catchUp(bump+2, 60, at(60))
+	w.describe(61, revision(bump+2))
+	w.catchUp(bump+3, 70, at(70))
+	r := w.index().Retain(at(65))
+	r.IsSpared = func(s Segment, _ time.Time) bool { return s.Last < bump }
+	if expired, problems := w.expire(r), w.index().Problems(); !slices.Equal(expired, []int64{bump + 1, bump + 2}) || len(problems) > 0 {
+		t.Errorf("expired %v, with the problems %v", expired, problems)
 	}
 }

@@ -20,6 +20,9 @@ type Chain struct {
 	EndSize int64
 	// Reached is the end of the segment that brought the last revision. The recorder may store idle ones after its cluster has gone.
 	Reached time.Time
+	// Seen is when the cluster was last seen. That is Until, unless the last segments only mark steps of the clock, which the recorder
+	// stores without a connection too.
+	Seen time.Time
 
 	// Timeline is set by Build.
 	Timeline *Timeline
@@ -84,14 +87,14 @@ func (s *Set) addChains(chains []*Chain) {
 		t := s.timelineOfChain(c)
 		c.Timeline = t
 		t.extendBack(c.From)
-		t.addState(c.Until, c.Last, false)
-		t.first, t.recorded = min(t.first, max(c.After, t.epoch*snapshot.RevisionBump)), Later(t.recorded, c.Until)
+		t.addState(c.Seen, c.Last, false)
+		t.first, t.recorded = min(t.first, max(c.After, t.epoch*snapshot.RevisionBump)), Later(t.recorded, c.Seen)
 		if c.Last < t.Last.Revision || t.Last.Base.Name == "" {
 			continue
 		}
 		if base := c.newestBase(t); base != nil {
 			t.Last = StateOf(*base)
-			t.Last.Revision, t.Last.Time, t.Last.Chain = c.Last, Later(base.Time, c.Until), c
+			t.Last.Revision, t.Last.Time, t.Last.Chain = c.Last, Later(base.Time, c.Seen), c
 		} else if c.Last > t.Last.Revision {
 			t.Last.PrecedesGap = true
 		}

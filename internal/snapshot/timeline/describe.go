@@ -79,11 +79,13 @@ func (s *Set) Describe(m *snapshot.Meta, w Writing, evidence map[string]Evidence
 			}
 		}
 	}
-	if c := s.lastChain(IDOf(m)); c != nil {
-		l.Recorded, l.Chain = Later(l.Recorded, c.Until), c.began
-	}
 	previous := s.previous(m)
 	isContradicted := previous != nil && (previous.fallsTo(m) || evidence[previous.Last.Base.Name] == Different)
+	if c := s.lastChain(IDOf(m)); c != nil {
+		l.Recorded, l.Chain = Later(l.Recorded, c.Until), c.began
+		// A chain without a base is no part of the last state, but shows a fall too.
+		isContradicted = isContradicted || c.Timeline == previous && isSound(m) && revisionOf(m) < c.Last
+	}
 	// A Talos cluster can go back to the revisions from before a restore. Resuming their timeline would make it a rival of the restored one.
 	own := s.Of(w.LastTaken)
 	hasReturned := previous != nil && own != nil && own.begin > previous.begin && !own.sharesClusterWith(previous)
