@@ -62,7 +62,7 @@ func sameSet(a, b []*x509.Certificate) bool {
 
 // Live is what the webhook configuration trusts, one bundle an entry. The zero
 // value stands for a configuration that does not exist: it is never created
-// here, since deleting it is the way out for people.
+// here, since deleting it is the remedy for people.
 type Live struct {
 	Found   bool
 	Bundles [][]*x509.Certificate

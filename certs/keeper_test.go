@@ -100,7 +100,7 @@ func TestAbsentConfigurationStaysAbsent(t *testing.T) {
 	k := keeperIn(t, w, clock)
 	sync1(t, k)
 	if w.config != nil {
-		t.Error("the configuration was created: deleting it must stay the way out")
+		t.Error("the configuration was created: deleting it must stay the remedy")
 	}
 	roots, err := k.Roots()
 	if err != nil || !roots.Equal(poolOf(set(AuthorityOf(w.secret, start).Current))) {

@@ -21,7 +21,7 @@ type RecoveryPlan struct {
 	// Abandoned are the silent members that the order gives up, and Silent the other silent ones.
 	Abandoned []string `json:"abandoned,omitempty"`
 	Silent    []string `json:"silent,omitempty"`
-	// Blocked is why the operation is refused, with the way out; empty if it is not.
+	// Blocked is why the operation is refused, with the remedy; empty if it is not.
 	Blocked string `json:"blocked,omitempty"`
 }
 
@@ -150,14 +150,15 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 }
 
 func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec, best v1alpha1.MemberDisk) string {
-	const wayOut = "Bring these members back. Only if they are permanently lost, exclude each with --without (spec.without)."
+	const remedy = "Bring these members back. Only if they are permanently lost, exclude each with --without (spec.without)."
 	switch left, voters := VotersKept(e, order); {
 	case meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate):
 		return "The Etcd has a quorum, and Quorate replaces lost members automatically."
 	case left >= Quorum(voters):
-		return fmt.Sprintf("The cluster can regain its quorum without data loss: %d of %d voters have or may have their data. %s", left, voters, wayOut)
+		return fmt.Sprintf("The cluster can regain its quorum without data loss: %d of %d voters have or may have their data. %s",
+			left, voters, remedy)
 	case len(p.Silent) > 0:
-		return fmt.Sprintf("Unreachable members may have newer writes: %s. %s", strings.Join(p.Silent, ", "), wayOut)
+		return fmt.Sprintf("Unreachable members may have newer writes: %s. %s", strings.Join(p.Silent, ", "), remedy)
 	case best.State != v1alpha1.DiskLog:
 		return "No member has any data left. Restore the latest state of a backup instead: " +
 			"replace --recover-quorum with --latest --without-undo."

@@ -46,7 +46,7 @@ func (j *gathering) JudgeAs(context.Context, *cel.Request, bool) cel.Verdict {
 	return cel.Verdict{Outcome: cel.Allow}
 }
 
-// Bodies for which there is no room wait, and are refused in time with a way out;
+// Bodies for which there is no room wait, and are refused in time with a remedy;
 // the others are answered.
 func TestBusyGateRefuses(t *testing.T) {
 	for _, tt := range []struct {

@@ -65,11 +65,11 @@ func unread(b budget, failed ...failedRead) error {
 		parts = append(parts, fmt.Sprintf("could not read %s: %s", described(f.target), b.cause(f.err)))
 	}
 	slices.Sort(parts)
-	return refuseForNow(liveRead, "%s; nothing was changed, %s", strings.Join(parts, "; "), wayOut(failed))
+	return refuseForNow(liveRead, "%s; nothing was changed, %s", strings.Join(parts, "; "), remedy(failed))
 }
 
-// wayOut: no retry makes a namespace smaller.
-func wayOut(failed []failedRead) string {
+// remedy advises no retry for a namespace that is too large, because a retry does not make it smaller.
+func remedy(failed []failedRead) string {
 	for _, f := range failed {
 		if errors.Is(f.err, kube.ErrTooMany) {
 			return fmt.Sprintf("and retrying will not help until you delete %s that are no longer needed, such as completed operations", f.target.Resource)

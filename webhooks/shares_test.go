@@ -84,7 +84,7 @@ func TestBurstOfOneNamespaceIsAnswered(t *testing.T) {
 	all.Wait()
 }
 
-func TestLargeListIsRefusedWithAWayOut(t *testing.T) {
+func TestLargeListIsRefusedWithARemedy(t *testing.T) {
 	g := readingGate(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat(" ", 9<<20)) })
 	checkCode(t, "a large list", g, padded(1), http.StatusOK,
 		"list talosmachines in ns: the response is too large: more than 8388608 bytes; nothing was changed, and retrying will not help until you delete or shrink the largest objects")

@@ -18,7 +18,7 @@ var advisedKind = schema.GroupKind{Group: "quorate.dev", Kind: "Etcd"}
 const largestAdvised = 7
 
 // advice is what an allowed request for an etcd cluster should know about the
-// size and the release it asks for. Each text says what, why, and the way out. A
+// size and the release it asks for. Each text says what, why, and the remedy. A
 // request that leaves them as they are earns none: it would be noise on every
 // status write.
 func advice(kind schema.GroupKind, r *cel.Request) []string {

@@ -22,7 +22,7 @@ cases:
 - name: the replacement is of another cluster
   live: {machines: [{metadata: {name: cp-1}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}, {metadata: {name: cp-2}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}, {metadata: {name: cp-3}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}, {metadata: {name: cp-4}, spec: {clusterRef: {name: test}, role: controlplane, approved: true}}]}
   expect: deny
-- name: another is already on its way out
+- name: another is already being deleted
   live: {machines: [{metadata: {name: cp-1}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}, {metadata: {name: cp-2}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}, {metadata: {name: cp-3}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}, {metadata: {name: cp-4, deletionTimestamp: '2026-01-31T02:00:00Z'}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}]}
   expect: deny
 - name: one of three after the count was lowered
@@ -62,7 +62,7 @@ cases:
   old: {status: {etcdMember: {id: a1}}}
   live: {machines: [{metadata: {name: cp-1}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}, status: {etcdMember: {id: a1}}}, {metadata: {name: cp-1-new}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}, status: {etcdMember: {id: a1}}}, {metadata: {name: cp-2}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}, status: {etcdMember: {id: a2}}}]}
   expect: allow
-- name: another object stands for the same machine, and is on its way out
+- name: another object stands for the same machine, and is being deleted
   old: {status: {etcdMember: {id: a1}}}
   live: {machines: [{metadata: {name: cp-1}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}, status: {etcdMember: {id: a1}}}, {metadata: {name: cp-1-new, deletionTimestamp: '2026-01-31T02:00:00Z'}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}, status: {etcdMember: {id: a1}}}, {metadata: {name: cp-2}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}, status: {etcdMember: {id: a2}}}, {metadata: {name: cp-3}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}, status: {etcdMember: {id: a3}}}]}
   expect: deny

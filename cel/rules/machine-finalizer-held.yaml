@@ -3,7 +3,7 @@ doc: Only the controller can remove a TalosMachine's finalizer while the removal
 resource: talosmachines
 operations: [UPDATE]
 # Before the controller has written Removal, the deletion of a machine with a member says the same.
-# The way out names the identity because two layers refuse: deleting the webhook configuration leaves the policy.
+# The remedy names the identity because two layers refuse: deleting the webhook configuration leaves the policy.
 expression: |
   !(oldSelf.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/machine')
     && !self.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/machine')

@@ -65,7 +65,7 @@ func put(t *testing.T, dir string, flags []string, content string) []string {
 }
 
 // A volume that belongs to somebody else is no fault of the configuration: the reason
-// names the folder, who may write it, and the way out.
+// names the folder, who may write it, and the remedy.
 func TestWrongPermissions(t *testing.T) {
 	for _, c := range []struct {
 		name, made string

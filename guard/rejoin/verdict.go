@@ -42,7 +42,7 @@ type Verdict struct {
 	MayPass bool
 	// By names the witness that decided.
 	By By
-	// Reason is one line: what was seen, what follows, the way out.
+	// Reason is one line: what was seen, what follows, the remedy.
 	Reason string
 }
 

@@ -50,7 +50,7 @@ const (
 // Block is one thing that stands in the way of a restore.
 type Block struct {
 	Reason Reason `json:"reason"`
-	// Message says what was seen and the way out.
+	// Message says what was seen and the remedy.
 	Message string `json:"message"`
 }
 
@@ -68,7 +68,7 @@ type Unfinished struct {
 type OtherMarker struct {
 	Operation, Snapshot string
 	Step                v1alpha1.RestoreStep
-	// Unproved says why the marker is not obeyed, and the way out. Nothing else is known then.
+	// Unproved says why the marker is not obeyed, and the remedy. Nothing else is known then.
 	Unproved string
 }
 

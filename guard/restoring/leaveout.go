@@ -144,7 +144,7 @@ func LeftOutText(left []Node, through string) (out []string) {
 	return out
 }
 
-// offForGood is the way out where control planes do not answer.
+// offForGood is the remedy where control planes do not answer.
 func (t *turn) offForGood() string {
 	var mute []string
 	for _, n := range t.targetFirst() {

@@ -131,7 +131,7 @@ func TestForsaken(t *testing.T) {
 	}
 }
 
-// A limit that is over because of a machine that does not answer names the way out.
+// A limit that is over because of a machine that does not answer names the remedy.
 //
 // covers: C-33
 func TestOverdueNamesTheMute(t *testing.T) {

@@ -68,7 +68,7 @@ func (d *Drainer) ask(whole context.Context, pod *corev1.Pod) answer {
 	return judge(err)
 }
 
-// answer is what came of one eviction; the zero value is a pod on its way out.
+// answer is what came of one eviction; the zero value is a terminating pod.
 type answer struct {
 	gone    bool
 	blocked string // why the API server does not evict it now

@@ -95,11 +95,11 @@ func or(err, otherwise error) error {
 	return otherwise
 }
 
-// A sentinel without a way out would leave people guessing.
-func TestEveryKindHasAWayOut(t *testing.T) {
+// A sentinel without a remedy would leave people guessing.
+func TestEveryKindHasARemedy(t *testing.T) {
 	for _, kind := range []error{ErrUnreachable, ErrDenied, ErrWrongCA, ErrExpired, ErrWrongCertificate, ErrNotControlPlane, ErrNotFound, ErrNotReady, ErrLate, ErrHasData, ErrFailed, ErrOtherCluster, ErrShortDeadline} {
-		if waysOut[kind] == "" {
-			t.Errorf("%v has no way out", kind)
+		if remedies[kind] == "" {
+			t.Errorf("%v has no remedy", kind)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // What a caller branches on. Each error of a client is one of these, or the
-// context's own if the caller ended it, with what was seen and the way out.
+// context's own if the caller ended it, with what was seen and the remedy.
 var (
 	// ErrUnreachable: the node did not answer: refused, silent, or cut before the
 	// answer. Whether the call took effect is open.
@@ -57,8 +57,8 @@ var (
 // IsDown reports whether an error means that the node or its etcd does not respond.
 func IsDown(err error) bool { return errors.Is(err, ErrEtcdDown) || errors.Is(err, ErrUnreachable) }
 
-// waysOut say what to do about each.
-var waysOut = map[error]string{
+// remedies say what to do about each error.
+var remedies = map[error]string{
 	ErrUnreachable:      "check that the machine is powered on and that its Talos API port is reachable",
 	ErrEtcdDown:         "check that etcd has a quorum, and read its log with talosctl logs etcd",
 	ErrNoPartition:      "Talos in a container cannot be restored by Quorate; recreate its containers and use talosctl bootstrap --recover-from",

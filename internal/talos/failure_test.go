@@ -74,7 +74,7 @@ func checkFailure(t *testing.T, err, kind error, message, address string) {
 
 func kinds() []error {
 	var all []error
-	for k := range waysOut {
+	for k := range remedies {
 		all = append(all, k)
 	}
 	return all
@@ -120,7 +120,8 @@ func TestServersOfNoUse(t *testing.T) {
 			message: version + "a certificate was rejected: TLS handshake: tls: failed to verify certificate: x509: certificate specifies an incompatible key usage; use an address that is listed in the node's certificate"},
 		{name: "no Talos cluster", kind: ErrNoCluster,
 			server: func(s *server) { s.rename(t, "") }, call: func(n *Node) func(context.Context) (any, error) { return any0(n.VerifyCluster) },
-			message: "read the ID of the Talos cluster at NODE: the node does not report which cluster it belongs to: the node has no cluster ID; " + waysOut[ErrNoCluster]},
+			message: "read the ID of the Talos cluster at NODE: the node does not report which cluster it belongs to: " +
+				"the node has no cluster ID; " + remedies[ErrNoCluster]},
 		{name: "another Talos cluster of the same authority", kind: ErrOtherCluster,
 			server: func(s *server) { s.rename(t, "another") }, call: func(n *Node) func(context.Context) (any, error) { return any0(n.VerifyCluster) },
 			message: "read the ID of the Talos cluster at NODE: the node belongs to a different cluster: the node's cluster ID is another, but the secrets bundle's is " + b.ClusterID() + "; check the address and that the secrets bundle belongs to this cluster"},

@@ -61,9 +61,9 @@ func finish[T any](one *call, do func(context.Context) (T, error)) (T, error) {
 }
 
 // explain is every error of a node: what was done, the kind, what was seen, and the
-// way out.
+// remedy.
 func (c *client) explain(doing string, kind, cause error) error {
-	return fmt.Errorf("%s at %s: %w: %w; %s", doing, c.address, kind, cause, waysOut[kind])
+	return fmt.Errorf("%s at %s: %w: %w; %s", doing, c.address, kind, cause, remedies[kind])
 }
 
 // ForfeitLeadership makes the node's member hand over leadership, and gives the

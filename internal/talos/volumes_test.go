@@ -97,7 +97,7 @@ func TestVolumesThatAreNotThereYet(t *testing.T) {
 			server: func(s *server) {
 				*s.played.volumes[0].TypedSpec() = block.VolumeStatusSpec{Type: block.VolumeTypeDirectory, Phase: block.VolumePhaseReady}
 			},
-			message: "list the volumes at NODE: the node has no EPHEMERAL partition to wipe: EPHEMERAL is a directory; " + waysOut[ErrNoPartition]},
+			message: "list the volumes at NODE: the node has no EPHEMERAL partition to wipe: EPHEMERAL is a directory; " + remedies[ErrNoPartition]},
 		{name: "no volumes", server: func(s *server) { s.played.volumes = nil }, restore: volumesOf, kind: ErrFailed,
 			message: "list the volumes at NODE: the node returned an error: the response is empty" + logs},
 		{name: "no EPHEMERAL", server: func(s *server) { s.played.volumes = s.played.volumes[1:] }, restore: volumesOf, kind: ErrFailed,

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// What a person has to heal stalls the backup, in words with the way out; it goes on by
+// What a person has to heal stalls the backup, in words with the remedy; it goes on by
 // itself afterwards.
 func TestStalls(t *testing.T) {
 	for _, c := range []struct {

@@ -215,7 +215,7 @@ func TestOutageKeepsAnotherErrorWithItsCode(t *testing.T) {
 	noError(t, f.status.Update(t.Context()))
 	got := f.out.Status.LastErrors
 	if got[0].Description != f.out.Condition(v1alpha1.ConditionQuorate).Message || got[1].Description != other {
-		t.Errorf("got %+v, want the outage with its way out, and %q", got, other)
+		t.Errorf("got %+v, want the outage with its remedy, and %q", got, other)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 // beginning is when time begins where tests run in time of their own.
 var beginning = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// ways are the ways out of a cluster, each with the calls that must be among its own.
+// ways are the ways to leave a cluster, each with the calls that must be among its own.
 var ways = []struct {
 	name  string
 	world func(*testing.T, *cel.Engine) *played
@@ -48,7 +48,7 @@ var ways = []struct {
 	}, "w-1", nil},
 }
 
-// The controller is killed before and after each of its calls, on each way out of a
+// The controller is killed before and after each of its calls, on each way to leave a
 // cluster; whoever follows ends it, and nobody asks for the removal of a member that is
 // gone.
 //

@@ -54,7 +54,7 @@ var unowned = struct {
 
 const restoreText = "A restore is on its way: TalosOperation default/rewind. See quorate operation list."
 
-// While a restore is on its way, on no way out of a cluster anything is done that cannot
+// While a restore is in progress, no way to leave a cluster does anything that cannot
 // be undone; the checks go on, and are told once. After it the machine goes.
 func TestGateHoldsUp(t *testing.T) {
 	engine := newEngine(t)

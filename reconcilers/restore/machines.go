@@ -23,7 +23,7 @@ func echoes(machines []v1alpha1.TalosMachine, request string, known map[string]b
 	for i := range machines {
 		m := &machines[i]
 		if !m.Spec.Approved || !m.DeletionTimestamp.IsZero() {
-			continue // a stranger until it is approved, or held and on its way out
+			continue // a stranger until it is approved, or held and being deleted
 		}
 		if needsReboot(m) {
 			reboot = append(reboot, m.Name)

@@ -106,7 +106,7 @@ func (w *world) remove(o client.Object) {
 	}
 }
 
-// A failure of the job is final, names the way out, and is gone on with only if a person
+// A failure of the job is final, names the remedy, and is gone on with only if a person
 // says so.
 //
 // covers: C-32, C-33, C-34

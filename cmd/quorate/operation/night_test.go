@@ -78,7 +78,7 @@ func TestStepIsNamedOnce(t *testing.T) {
 func TestComingInTheMiddleOfARestore(t *testing.T) {
 	refused := &url.Error{Op: "Get", Err: &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}}
 	if err := operate.WithOutageAdvice(refused); !strings.Contains(err.Error(), "quorate restore talos-offline") {
-		t.Errorf("no way out: %v", err)
+		t.Errorf("no remedy: %v", err)
 	}
 	for _, first := range []error{errMissing, refused} {
 		synctest.Test(t, func(t *testing.T) {

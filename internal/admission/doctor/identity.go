@@ -99,7 +99,8 @@ func subjectName(s rbacv1.Subject) string {
 
 func judgeSubject(name string, grants []Grant, all int) Finding {
 	f := Finding{State: Warning, Seen: fmt.Sprintf("%s may %s", name, describeGrants(grants, all)),
-		WayOut: "Anyone who can act as the controller bypasses the admission webhook and policies. If this is not intended, remove the subject from the binding."}
+		Remedy: "Anyone who can act as the controller bypasses the admission webhook and policies. " +
+			"If this is not intended, remove the subject from the binding."}
 	if slices.Contains(everybody, grants[0].Subject.Name) {
 		f.State = Failed
 	}

@@ -53,12 +53,12 @@ func checkManager(ctx context.Context, c Config) []Finding {
 func judgeControllers(d *appsv1.Deployment) Finding {
 	ready, asked := d.Status.ReadyReplicas, ptr.Deref(d.Spec.Replicas, 1)
 	seen := fmt.Sprintf("controllers: %d of %d replicas are ready", ready, asked)
-	wayOut := fmt.Sprintf("Check the pods and their logs: %s.", shell.Command("kubectl", "-n", d.Namespace, "describe", "pods"))
+	remedy := fmt.Sprintf("Check the pods and their logs: %s.", shell.Command("kubectl", "-n", d.Namespace, "describe", "pods"))
 	switch {
 	case ready == 0:
-		return Finding{Failed, seen + ", so clusters may not be repaired or backed up", wayOut}
+		return Finding{Failed, seen + ", so clusters may not be repaired or backed up", remedy}
 	case ready < asked:
-		return Finding{Warning, seen, wayOut}
+		return Finding{Warning, seen, remedy}
 	}
 	return Finding{State: OK, Seen: seen}
 }

@@ -59,11 +59,11 @@ func JudgePeople(r RBAC, n Names) []Finding {
 		if len(names) > 0 {
 			text = conditions.List(names, mostNamed)
 		}
-		state, wayOut := OK, ""
+		state, remedy := OK, ""
 		if slices.ContainsFunc(everybody, func(group string) bool { return slices.Contains(names, "Group "+group+" in all namespaces") }) {
-			state, wayOut = Failed, "Remove the group from the binding."
+			state, remedy = Failed, "Remove the group from the binding."
 		}
-		holders = append(holders, Finding{state, fmt.Sprintf("RBAC allows %s to %s", text, p.What), wayOut})
+		holders = append(holders, Finding{state, fmt.Sprintf("RBAC allows %s to %s", text, p.What), remedy})
 	}
 	return append(findings, holders...)
 }

@@ -24,8 +24,8 @@ func TestJudgePeople(t *testing.T) {
 		var got []string
 		for _, f := range JudgePeople(rbacOf(t, tc.rbac), DefaultNames()) {
 			got = append(got, string(f.State)+" "+f.Seen)
-			if f.State != OK && !strings.Contains(f.WayOut, "Remove the ") {
-				t.Errorf("%s: %q has no way out", tc.name, f.Seen)
+			if f.State != OK && !strings.Contains(f.Remedy, "Remove the ") {
+				t.Errorf("%s: %q has no remedy", tc.name, f.Seen)
 			}
 		}
 		if !reflect.DeepEqual(got, tc.want) {

@@ -37,7 +37,7 @@ func TestWithoutPermissions(t *testing.T) {
 		if check.Name == "server-version" {
 			continue // every user may read it
 		}
-		named := slices.ContainsFunc(check.Findings, func(f Finding) bool { return strings.Contains(f.WayOut, needs[check.Name]) })
+		named := slices.ContainsFunc(check.Findings, func(f Finding) bool { return strings.Contains(f.Remedy, needs[check.Name]) })
 		guessed := slices.ContainsFunc(check.Findings, func(f Finding) bool { return f.State != Unknown })
 		if guessed || needs[check.Name] == "" || !named {
 			t.Errorf("%s is %s %+v\nwant it unknown, for want of %q", check.Name, check.State, check.Findings, needs[check.Name])

@@ -134,9 +134,10 @@ func checkProtection(ctx context.Context, c Config) []Finding {
 		return []Finding{{Unknown, err.Error(), "This quorate binary is faulty. Use a different build."}}
 	}
 	name := policy.Name
-	const wayOut = "Install it: kubectl apply -k manifests/protection, or helm upgrade."
+	const remedy = "Install it: kubectl apply -k manifests/protection, or helm upgrade."
 	missing := func(what string) Finding {
-		return Finding{Failed, fmt.Sprintf("%s %s is missing, so nothing prevents deleting a CRD, which can delete every Etcd", what, name), wayOut}
+		seen := fmt.Sprintf("%s %s is missing, so nothing prevents deleting a CRD, which can delete every Etcd", what, name)
+		return Finding{Failed, seen, remedy}
 	}
 	admission := c.Kube.AdmissionregistrationV1()
 	live, problem := one(ctx, c, "policy "+name, "get validatingadmissionpolicies.admissionregistration.k8s.io", missing("policy"),
@@ -155,7 +156,7 @@ func checkProtection(ctx context.Context, c Config) []Finding {
 	}
 	parts := append(partsThatDiffer(withDefaults(policy), withDefaults(live)), partsThatDiffer(binding.Spec, bound.Spec)...)
 	if len(parts) > 0 {
-		return []Finding{{Failed, fmt.Sprintf("policy %s or its binding differs from this version's in %s", name, list(parts)), wayOut}}
+		return []Finding{{Failed, fmt.Sprintf("policy %s or its binding differs from this version's in %s", name, list(parts)), remedy}}
 	}
 	const protected = "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it"
 	return append([]Finding{{State: OK, Seen: protected}}, checkNamespaceLabel(ctx, c)...)

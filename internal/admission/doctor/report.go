@@ -30,8 +30,8 @@ type Finding struct {
 	State State `json:"state"`
 	// Seen is what was seen, in one sentence.
 	Seen string `json:"seen"`
-	// WayOut is what to do about it; empty when all is well.
-	WayOut string `json:"wayOut,omitempty"`
+	// Remedy says what to do, and is empty if all is well. Its JSON name is released.
+	Remedy string `json:"wayOut,omitempty"`
 }
 
 // Check is one question with what was seen.
@@ -79,7 +79,7 @@ func summed(findings []Finding, well string) []Finding {
 }
 
 // WriteTable prints the report for people: a line for each finding, and under it
-// the way out, once for findings that share it.
+// the remedy, once for findings that share it.
 func (r Report) WriteTable(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "CHECK\tSTATE\tSEEN")
@@ -90,9 +90,9 @@ func (r Report) WriteTable(w io.Writer) error {
 				name = ""
 			}
 			fmt.Fprintf(t, "%s\t%s\t%s\n", name, f.State, screen.Line(f.Seen))
-			last := i == len(c.Findings)-1 || c.Findings[i+1].WayOut != f.WayOut
-			if f.WayOut != "" && last {
-				fmt.Fprintf(t, "\t\t  -> %s\n", screen.Line(f.WayOut))
+			last := i == len(c.Findings)-1 || c.Findings[i+1].Remedy != f.Remedy
+			if f.Remedy != "" && last {
+				fmt.Fprintf(t, "\t\t  -> %s\n", screen.Line(f.Remedy))
 			}
 		}
 	}

@@ -77,13 +77,13 @@ func (c Config) unread(what, permission string, err error) Finding {
 	switch {
 	case apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err):
 		f.Seen = fmt.Sprintf("you are not allowed to read %s", what)
-		f.WayOut = fmt.Sprintf("Ask for permission to %s, or run this command as a user who has it.", permission)
+		f.Remedy = fmt.Sprintf("Ask for permission to %s, or run this command as a user who has it.", permission)
 	case errors.Is(err, context.DeadlineExceeded) || apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err):
 		f.Seen = fmt.Sprintf("%s could not be read: no response within %s", what, c.Timeout)
-		f.WayOut = "Check the health of the API server, then run this command again."
+		f.Remedy = "Check the health of the API server, then run this command again."
 	default:
 		f.Seen = fmt.Sprintf("%s could not be read: %v", what, err)
-		f.WayOut = "Fix the error, then run this command again."
+		f.Remedy = "Fix the error, then run this command again."
 	}
 	return f
 }

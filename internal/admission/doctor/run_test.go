@@ -150,9 +150,11 @@ func TestFaults(t *testing.T) {
 				t.Fatal(err)
 			}
 			check := c.examine(t).check(t, tc.check)
-			has := slices.ContainsFunc(check.Findings, func(f Finding) bool { return f.Seen == tc.seen && f.State == tc.state && f.WayOut != "" })
+			has := slices.ContainsFunc(check.Findings, func(f Finding) bool {
+				return f.Seen == tc.seen && f.State == tc.state && f.Remedy != ""
+			})
 			if check.State != tc.state || !has {
-				t.Errorf("got %s %+v\nwant %s %q with a way out", check.State, check.Findings, tc.state, tc.seen)
+				t.Errorf("got %s %+v\nwant %s %q with a remedy", check.State, check.Findings, tc.state, tc.seen)
 			}
 		})
 	}

@@ -100,8 +100,8 @@ func checkExternalBackupCRD(ctx context.Context, c Config) []Finding {
 	})
 	findings := checkCRDs(ctx, c)
 	for i, f := range findings {
-		if f.WayOut == installCRD || f.WayOut == updateCRDs { // Those commands install all CRDs.
-			findings[i].WayOut = "Run helm upgrade with the chart of this version. If the installed chart is newer, upgrade the quorate CLI."
+		if f.Remedy == installCRD || f.Remedy == updateCRDs { // Those commands install all CRDs.
+			findings[i].Remedy = "Run helm upgrade with the chart of this version. If the installed chart is newer, upgrade the quorate CLI."
 		}
 	}
 	return summed(findings, "only ExternalEtcdBackups are served, and their CRD has the rules and the schema of this version")

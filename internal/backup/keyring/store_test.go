@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// What a person forgot is named, with the way out.
+// What a person forgot is named, with the remedy.
 func TestFromBackup(t *testing.T) {
 	b := &v1alpha1.TalosEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "hourly"}, Spec: v1alpha1.TalosEtcdBackupSpec{
 		ObjectStore: v1alpha1.ObjectStore{Endpoint: "https://s3.example.com", Region: "eu-central-1", Bucket: "backups", Prefix: "a/b", CredentialsRef: v1alpha1.LocalRef{Name: "keys"}},

@@ -66,7 +66,7 @@ func New(live client.Reader, marks Marks, hosts Hosts, c clock.PassiveClock, log
 }
 
 // Wait says why a destructive step for a cluster has to wait, in whole sentences with
-// the way out; empty if it need not. An empty cluster stands for what belongs to none. A
+// the remedy; empty if it need not. An empty cluster stands for what belongs to none. A
 // step waits for restores of its own cluster, and for those that rewind this API server
 // ([Hosts]); of these, whoever is in another namespace reads a sentence without names or
 // errors. Stores that were not asked yet, or did not answer, are asked now; those that do

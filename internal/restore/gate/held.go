@@ -72,7 +72,7 @@ func annotate(o metav1.Object, name, value string) bool {
 	return true
 }
 
-// HeldText says that an object of a kind is held, and the way out; empty if it is not.
+// HeldText says that an object of a kind is held, and the remedy; empty if it is not.
 func HeldText(kind string, o metav1.Object) string {
 	epoch, held := Held(o)
 	if !held {

@@ -187,7 +187,7 @@ func (g *Gate) answer(b *v1alpha1.TalosEtcdBackup) (found, silent string) {
 	return "", ""
 }
 
-// silence says that a store does not tell, and the way out.
+// silence says that a store does not tell, and the remedy.
 func (a *storeState) silence(b *v1alpha1.TalosEtcdBackup) string {
 	text := fmt.Sprintf("%s cannot be checked: %s. Quorate keeps retrying. Fix access to the store, or delete the TalosEtcdBackup if the store no longer exists.",
 		storeText(b), conditions.OneLine(a.err))

@@ -85,7 +85,7 @@ const (
 type Result struct {
 	Outcome Outcome
 	Marker  restore.Marker
-	// Why says what happened, with the way out; empty if Done.
+	// Why says what happened, with the remedy; empty if Done.
 	Why string
 	// Retry is when another process's ownership ends, if Lost to one.
 	Retry time.Time
@@ -338,7 +338,7 @@ func (r *run) result(o Outcome, why string) Result {
 	return Result{Outcome: o, Marker: *r.marker, Why: why}
 }
 
-// failure adds the way out to what went wrong.
+// failure adds the remedy to what went wrong.
 func (r *run) failure(what string) string {
 	if what == "" {
 		return ""

@@ -111,7 +111,7 @@ func (j *Jobs) Start(cluster types.NamespacedName, a Access, m *restore.Marker) 
 	return j.run(cluster, folder, a, m)
 }
 
-// errStopped means that this process is on its way out.
+// errStopped means that this process is shutting down.
 var errStopped = errors.New("cannot start a restore job: the process is shutting down")
 
 func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Access, m *restore.Marker) error {

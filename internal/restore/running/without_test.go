@@ -39,7 +39,7 @@ func TestWithoutAMachine(t *testing.T) {
 			p.begin()
 			first, err := p.second("process-0", false).Run(context.Background())
 			if err != nil || first.Outcome != Paused || !strings.Contains(first.Why, "--without "+tt.gone+" to the command.") {
-				t.Errorf("%s: got %s (%s), %v; want Paused, with the way out", tt.name, first.Outcome, first.Why, err)
+				t.Errorf("%s: got %s (%s), %v; want Paused, with the remedy", tt.name, first.Outcome, first.Why, err)
 			}
 			asked := p.calls.count[tt.gone+"/BootID"]
 			job := p.second("person", true)

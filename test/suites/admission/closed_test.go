@@ -37,7 +37,7 @@ func TestFailClosed(t *testing.T) {
 	t.Run("the controller goes on", func(t *testing.T) { testControllerGoesOn(t, e) })
 	t.Run("nothing else is held up", func(t *testing.T) { testOthersUntouched(t, ns) })
 	t.Run("a namespace can go", func(t *testing.T) { testNamespaceGoes(t, doomed) })
-	t.Run("the way out", func(t *testing.T) { testWayOut(t, e) })
+	t.Run("the remedy", func(t *testing.T) { testRemedy(t, e) })
 }
 
 func testUserRefused(t *testing.T, e *v1alpha1.Etcd) {
@@ -130,7 +130,7 @@ func testNamespaceGoes(t *testing.T, ns string) {
 	})
 }
 
-func testWayOut(t *testing.T, e *v1alpha1.Etcd) {
+func testRemedy(t *testing.T, e *v1alpha1.Etcd) {
 	kubectl(t, world.Admin, e.Namespace, "", "delete", "validatingwebhookconfiguration", world.ConfigurationName)
 	alice := as(t, world.Alice)
 	until(t, "a user's change after the configuration is gone", func(ctx context.Context) error {

@@ -66,7 +66,7 @@ func TestDeletionInTwoSteps(t *testing.T) {
 }
 
 // TestMachineFinalizerIsHeld: from the deletion on, before a controller has
-// written anything; the way out that the refusal names is one.
+// written anything; the remedy that the refusal names is one.
 func TestMachineFinalizerIsHeld(t *testing.T) {
 	ns := namespace(t)
 	alice := as(t, world.Alice)

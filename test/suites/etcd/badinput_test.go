@@ -152,7 +152,7 @@ func (p *plant) unready() (resume func()) {
 	}
 }
 
-// stays reports whether this very pod is there and not on its way out.
+// stays reports whether this very pod is there and not terminating.
 func (p *plant) stays(pod *corev1.Pod) bool {
 	p.t.Helper()
 	now := &corev1.Pod{}

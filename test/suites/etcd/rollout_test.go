@@ -181,7 +181,7 @@ func (p *plant) watchPods(ready int) (calm func(), order func() []string) {
 type podWatch struct {
 	mutex   sync.Mutex
 	want    int
-	able    map[string]bool // by name: ready and not on its way out
+	able    map[string]bool // by name: ready and not terminating
 	deleted []string
 	bad     []string
 }

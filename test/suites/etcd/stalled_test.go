@@ -110,14 +110,14 @@ func (p *plant) refused(replicas int, rule string) {
 	}
 }
 
-// podsAre waits for that many pods, none of them on its way out.
+// podsAre waits for that many pods, none of them terminating.
 func (p *plant) podsAre(replicas int) {
 	p.t.Helper()
 	must(p.t, cluster.Until(p.t.Context(), fmt.Sprintf("%d pods", replicas), func(ctx context.Context) error {
 		pods, err := p.pods(ctx)
 		going := slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return !pod.DeletionTimestamp.IsZero() })
 		if err == nil && (len(pods) != replicas || going) {
-			err = fmt.Errorf("%w: %d pods, one on its way out: %t", errNotYet, len(pods), going)
+			err = fmt.Errorf("%w: %d pods, one terminating: %t", errNotYet, len(pods), going)
 		}
 		return err
 	}))

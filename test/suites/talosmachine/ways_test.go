@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/test/harness/faketalos"
 )
 
-// way is a way out of etcd.
+// way is a way to leave etcd.
 type way struct {
 	name string
 	// prepare makes the world such that it is taken; undo is called once the machine is

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/test/harness/restoreworld"
 )
 
-// TestTimeTravel: at the snapshot cp-3 was on its way out of the cluster, an operation was
+// TestTimeTravel: at the snapshot cp-3 was leaving the cluster, an operation was
 // unfinished, and an Etcd and the control plane had another size. What kept them then is
 // over; but nothing of it runs, neither during the restore nor after it: each is held, and
 // listed, until a person releases it, and that one alone goes on.

@@ -29,7 +29,7 @@ type door struct {
 	t     *testing.T
 	at    point
 	wipes wipes
-	// command is the way out that the manager had named when it was struck.
+	// command is the remedy that the manager had named when it was struck.
 	command string
 	// ordered is closed once the request for the restore has been answered.
 	ordered chan struct{}

@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
-// recoverCommand is how the way out begins in the log and in the status.
+// recoverCommand is how the remedy begins in the log and in the status.
 const recoverCommand = "quorate restore talos-offline "
 
-// commandIn is the last way out that a text names; empty if it names none.
+// commandIn is the last remedy that a text names; empty if it names none.
 func commandIn(text string) string {
 	i := strings.LastIndex(text, recoverCommand)
 	if i < 0 {

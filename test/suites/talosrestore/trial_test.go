@@ -151,7 +151,7 @@ func (r *trial) orphaned(err error) error {
 		r.alone = time.Now()
 	case time.Since(r.alone) > patience:
 		if r.door.command == "" {
-			r.Fatalf("%s: nobody is at work, and the manager had named no way out", r.door.at)
+			r.Fatalf("%s: nobody is at work, and the manager had named no remedy", r.door.at)
 		}
 		r.alone = time.Time{}
 		r.persons++

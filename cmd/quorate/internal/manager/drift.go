@@ -99,7 +99,7 @@ func (d *driftWatch) compare(ctx context.Context, want *apiextensionsv1.CustomRe
 func driftOf(want, live *apiextensionsv1.CustomResourceDefinition) string {
 	for _, f := range doctor.JudgeCRD(want, live) {
 		if f.State != doctor.OK {
-			return f.Seen + ". " + f.WayOut
+			return f.Seen + ". " + f.Remedy
 		}
 	}
 	return ""

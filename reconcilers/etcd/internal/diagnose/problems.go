@@ -217,7 +217,8 @@ func refusedVolumeRemedy(s *state.Observed, ordinal int) steps {
 func agentRemedy(s *state.Observed, pod *corev1.Pod, cause agent.Cause) steps {
 	switch cause {
 	case agent.CauseDiskLost:
-		if s.View == nil && s.Etcd.Status.RecoveryCommand == "" { // With a quorum, the member is replaced. WayOut explains the command.
+		// With a quorum, the member is replaced. QuorumRemedy explains the command.
+		if s.View == nil && s.Etcd.Status.RecoveryCommand == "" {
 			return do(lostDataRemedy)
 		}
 	case agent.CauseOtherCluster, agent.CauseCopiedVolume, agent.CauseCheckFailed:

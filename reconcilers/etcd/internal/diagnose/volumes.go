@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// LostVolumes names the lost volumes and the way out. It is zero while a quorum can still come back.
+// LostVolumes names the lost volumes and the remedy. It is zero while a quorum can still come back.
 func LostVolumes(s *state.Observed) v1alpha1.Problem {
 	disks := s.Etcd.Status.Disks
 	if len(disks) == 0 || canRegainQuorum(s.Etcd, v1alpha1.EtcdOperationSpec{}) || s.MayShareCluster() {
@@ -32,7 +32,7 @@ func LostVolumes(s *state.Observed) v1alpha1.Problem {
 		}
 	}
 	cause := "The data of " + strings.Join(lost, ", ") + " is lost, so the cluster cannot regain its quorum."
-	return FindWayOut(s).AddTo(v1alpha1.Problem{Cause: cause})
+	return FindQuorumRemedy(s).AddTo(v1alpha1.Problem{Cause: cause})
 }
 
 // TerminatingPVCs names the Terminating PVCs of voters, and says what happens next.

@@ -61,7 +61,7 @@ type Want struct {
 	// Rules are the rules that refuse: exactly these, in any order.
 	Rules []string
 	// Says lists what the answer contains: what was seen, what was asked for,
-	// and the way out.
+	// and the remedy.
 	Says []string
 }
 

@@ -36,11 +36,12 @@ func TestProblems(t *testing.T) {
 		result cluster.Result
 		wrong  []string
 	}{
-		"as expected":        {want, cluster.Result{Stderr: text, Code: 1}, nil},
-		"let through":        {want, cluster.Result{Stdout: "etcd/main scaled"}, []string{"kubectl exited with code 0", "the output names the rules [], want [scale-out-blocked]", `the output does not contain "Wait."`}},
-		"by another rule":    {refused("scale-in-blocked"), cluster.Result{Stderr: text, Code: 1}, []string{"the output names the rules [scale-out-blocked], want [scale-in-blocked]"}},
-		"by one rule more":   {want, cluster.Result{Stderr: text + " No. (status-is-ours)", Code: 1}, []string{"the output names the rules [scale-out-blocked status-is-ours], want [scale-out-blocked]"}},
-		"without a way out":  {refused("scale-out-blocked", "Go home."), cluster.Result{Stderr: text, Code: 1}, []string{`the output does not contain "Go home."`}},
+		"as expected":      {want, cluster.Result{Stderr: text, Code: 1}, nil},
+		"let through":      {want, cluster.Result{Stdout: "etcd/main scaled"}, []string{"kubectl exited with code 0", "the output names the rules [], want [scale-out-blocked]", `the output does not contain "Wait."`}},
+		"by another rule":  {refused("scale-in-blocked"), cluster.Result{Stderr: text, Code: 1}, []string{"the output names the rules [scale-out-blocked], want [scale-in-blocked]"}},
+		"by one rule more": {want, cluster.Result{Stderr: text + " No. (status-is-ours)", Code: 1}, []string{"the output names the rules [scale-out-blocked status-is-ours], want [scale-out-blocked]"}},
+		"without a remedy": {refused("scale-out-blocked", "Go home."), cluster.Result{Stderr: text, Code: 1},
+			[]string{`the output does not contain "Go home."`}},
 		"by a rule's error":  {want, cluster.Result{Stderr: "no such key: status evaluating rule: " + text, Code: 1}, []string{"a rule could not be evaluated"}},
 		"refused by mistake": {allowed(), cluster.Result{Stderr: text, Code: 1}, []string{"kubectl exited with code 1", "the output names the rules [scale-out-blocked], want []"}},
 	} {
@@ -53,7 +54,7 @@ func TestProblems(t *testing.T) {
 }
 
 // TestScript holds the data: names are unique, commands can be run, every rule
-// is one of the catalogue's, and every refusal by a rule names a way out.
+// is one of the catalogue's, and every refusal by a rule names a remedy.
 func TestScript(t *testing.T) {
 	catalogue, err := cel.Load(rules.FS, ".")
 	if err != nil {
@@ -75,7 +76,7 @@ func TestScript(t *testing.T) {
 				}
 			}
 			if len(step.Want.Rules) > 0 && len(step.Want.Says) < 2 {
-				t.Errorf("%s: what was seen and the way out are not checked", step.Name)
+				t.Errorf("%s: what was seen and the remedy are not checked", step.Name)
 			}
 		}
 	}

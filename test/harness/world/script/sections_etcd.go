@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// The ways out that several steps must name.
+// The remedies that several steps must name.
 const (
 	waitForEnd  = "Wait until condition ScaleOperationInProgress is False"
 	giveUpStuck = "If the scale-out is Stalled, you can cancel it by scaling back to exactly 3"

@@ -27,19 +27,19 @@ func (r *Reconciler) setPaused() {
 func (r *Reconciler) setQuorate() {
 	before := r.State.Condition(v1alpha1.ConditionQuorate)
 	hadQuorum := before != nil && before.Status != metav1.ConditionFalse // Unknown is not a loss.
-	var way diagnose.WayOut
+	var remedy diagnose.QuorumRemedy
 	if diagnose.Quorum(r.State, hadQuorum).Status != metav1.ConditionTrue {
-		way = diagnose.FindWayOut(r.State)
+		remedy = diagnose.FindQuorumRemedy(r.State)
 	}
-	r.Out.Status.RecoveryCommand = way.Command() // The diagnosis omits its general advice if there is a command.
+	r.Out.Status.RecoveryCommand = remedy.Command() // The diagnosis omits its general advice if there is a command.
 	c := diagnose.Quorum(r.State, hadQuorum)
 	p := c.Problem
 	if lost := diagnose.LostVolumes(r.State).Cause; lost != "" && c.Status != metav1.ConditionTrue {
 		p.Cause, p.Detail = lost, diagnose.Sentences(p.Cause, p.Detail)
 	}
-	c.Message = r.Out.Explain(way.AddTo(p))
+	c.Message = r.Out.Explain(remedy.AddTo(p))
 	for i, f := range r.Out.Failures {
-		// An earlier step has described the same outage before the volumes were read, and so without the way out.
+		// An earlier step has described the same outage before the volumes were read, and so without the remedy.
 		if conditions.FindProblem(r.Out.Problems, f.Text).Cause == c.Problem.Cause {
 			r.Out.Failures[i].Text = c.Message
 		}
@@ -80,7 +80,7 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 	case len(out.Failures) > 0:
 		p := diagnose.WithStuckPods(s, conditions.FindProblem(out.Problems, out.Failures[0].Text))
 		if !s.IsTrue(v1alpha1.ConditionQuorate) {
-			p = diagnose.FindWayOut(s).AddTo(p)
+			p = diagnose.FindQuorumRemedy(s).AddTo(p)
 		}
 		return v1alpha1.ReasonBlocked, out.Explain(p)
 	case s.View == nil:

@@ -27,9 +27,9 @@ const (
 	createEtcd
 )
 
-// WayOut is the way out of a lost quorum that loses the least: moving the pods, then a recovery from the surviving
+// QuorumRemedy is the remedy for a lost quorum that loses the least: moving the pods, then a recovery from the surviving
 // members, then a backup. It is zero while enough voters are expected back.
-type WayOut struct {
+type QuorumRemedy struct {
 	losses
 	resort    lastResort
 	operation guard.RestoreCommand
@@ -44,52 +44,52 @@ type WayOut struct {
 	etcd            *v1alpha1.Etcd
 }
 
-// FindWayOut checks the operation with guard.PlanRecovery, so the controller accepts it.
-func FindWayOut(s *state.Observed) WayOut {
+// FindQuorumRemedy checks the operation with guard.PlanRecovery, so the controller accepts it.
+func FindQuorumRemedy(s *state.Observed) QuorumRemedy {
 	if len(s.Etcd.Status.Disks) == 0 {
-		return WayOut{}
+		return QuorumRemedy{}
 	}
-	w := WayOut{losses: countLosses(s), resort: runOperation, etcd: s.Etcd}
-	w.operation = recoveryOf(s, slices.Concat(w.gone, w.removed))
-	spec := &w.operation.Spec
+	r := QuorumRemedy{losses: countLosses(s), resort: runOperation, etcd: s.Etcd}
+	r.operation = recoveryOf(s, slices.Concat(r.gone, r.removed))
+	spec := &r.operation.Spec
 	if canRegainQuorum(s.Etcd, *spec) {
 		// A crashing member may have the newest log, so it is excluded only if nothing else helps.
-		spec.Without, w.excludesCrashing = append(spec.Without, w.crashing...), true
-		if canRegainQuorum(s.Etcd, *spec) || len(w.intact)+len(w.silent) == 0 {
-			return WayOut{}
+		spec.Without, r.excludesCrashing = append(spec.Without, r.crashing...), true
+		if canRegainQuorum(s.Etcd, *spec) || len(r.intact)+len(r.silent) == 0 {
+			return QuorumRemedy{}
 		}
 	}
-	if len(w.intact)+len(w.silent)+len(w.crashing) == 0 { // Nobody can provide a safety snapshot either.
+	if len(r.intact)+len(r.silent)+len(r.crashing) == 0 { // Nobody can provide a safety snapshot either.
 		spec.Kind, spec.Restore = v1alpha1.OperationRestore, &v1alpha1.SnapshotChoice{WithoutUndo: true}
-		w.operation.Selection, w.dataObstacle = s.RestoreFlags, s.RestoreObstacle
+		r.operation.Selection, r.dataObstacle = s.RestoreFlags, s.RestoreObstacle
 	}
-	w.goneMayBeNewest = w.isRestore() || !canRegainQuorum(s.Etcd, v1alpha1.EtcdOperationSpec{})
+	r.goneMayBeNewest = r.isRestore() || !canRegainQuorum(s.Etcd, v1alpha1.EtcdOperationSpec{})
 	if len(spec.Without) == len(s.Etcd.Status.Disks) {
-		w.resort = createEtcd
-		return w
+		r.resort = createEtcd
+		return r
 	}
-	expected := whenAgentsRespond(s.Etcd, w.silent)
-	w.refusal = guard.PlanRecovery(expected, *spec).Blocked
-	spec.AllowUncheckedForeign = w.refusal != ""
+	expected := whenAgentsRespond(s.Etcd, r.silent)
+	r.refusal = guard.PlanRecovery(expected, *spec).Blocked
+	spec.AllowUncheckedForeign = r.refusal != ""
 	switch {
 	case guard.PlanRecovery(expected, *spec).Blocked != "":
-		w.resort = refused
-	case w.dataObstacle != "":
-		w.resort = chooseData
+		r.resort = refused
+	case r.dataObstacle != "":
+		r.resort = chooseData
 	}
-	return w
+	return r
 }
 
 // Command returns status.recoveryCommand. The alert shows that command by itself, so it must not have a waiver
 // that only the steps explain.
-func (w WayOut) Command() string {
-	if w.resort != runOperation || w.operation.Spec.AllowUncheckedForeign {
+func (r QuorumRemedy) Command() string {
+	if r.resort != runOperation || r.operation.Spec.AllowUncheckedForeign {
 		return ""
 	}
-	return w.operation.Run()
+	return r.operation.Run()
 }
 
-func (w WayOut) isRestore() bool { return w.operation.Spec.Restore != nil }
+func (r QuorumRemedy) isRestore() bool { return r.operation.Spec.Restore != nil }
 
 // recoveryOf returns the quorum recovery that gives up the named members, and the lost side of a shared cluster.
 func recoveryOf(s *state.Observed, without []string) guard.RestoreCommand {
