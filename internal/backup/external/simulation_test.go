@@ -33,11 +33,18 @@ var rareHistories = []int{
 	7799, // The cluster is replaced after a snapshot that the recorder has not reached.
 }
 
+// rareOutages are such seeds in which the recorders are cut off, as they are in every tenth history.
+var rareOutages = []int{
+	677, 1877, 3485, // The recorder marks a step of the clock after its cluster has gone.
+	809, 2957, 3302, // The cluster is replaced, has a snapshot, and returns before the recorder reconnects.
+	3060, // A snapshot is taken while segments wait for the store.
+}
+
 // TestSimulatedHistories backs up clusters with equal IDs that start empty, return, are copied and are restored, while clocks
 // jump, the store fails and the writer restarts. It judges every answer by what the clusters really had; see checkPromises.
 // QUORATE_HISTORIES=FIRST-LAST selects other seeds, as make test-histories does.
 func TestSimulatedHistories(t *testing.T) {
-	first, last, seeds := 1, 150, slices.Clone(rareHistories)
+	first, last, seeds := 1, 150, slices.Concat(rareHistories, rareOutages)
 	if selected := os.Getenv("QUORATE_HISTORIES"); selected != "" {
 		seeds = nil
 		if _, err := fmt.Sscanf(selected, "%d-%d", &first, &last); err != nil {
@@ -123,10 +130,10 @@ func simulate(t *testing.T, seed uint64, key *snapshot.Key, scratch string) {
 	original.requestSnapshot()
 	s.pass(2 * time.Second)
 	isOrdinary := pick(s, true, false, false, false)
-	// Every tenth history also cuts the recorders off. That has a generator of its own, so that the others keep their steps.
-	outages := rand.New(rand.NewPCG(seed, 1))
+	// The outages have a generator of their own, so that they change no other step of a history.
+	outages, hasOutages := rand.New(rand.NewPCG(seed, 1)), seed%10 == 0 || slices.Contains(rareOutages, int(seed))
 	for range 12 {
-		if seed%10 == 0 && outages.IntN(4) == 0 {
+		if hasOutages && outages.IntN(4) == 0 {
 			s.refuseWatches(!s.isWatchRefused.Load())
 		}
 		s.step(isOrdinary)

@@ -19,12 +19,14 @@ type Tail struct {
 	FollowsGap bool
 }
 
-// Bases are the snapshots on which a restore would replay the next changes of a chain.
+// Bases is what the snapshots say about the next changes of a chain, which a restore would replay on them.
 type Bases struct {
 	// Base is the newest snapshot that leads to the chain's end. It is nil if the chain needs a snapshot.
 	Base *snapshot.Meta
-	// Ahead has the last revisions of those that are beyond the chain's end, lowest first.
+	// Ahead has the last revisions of the snapshots at the chain's end or beyond it, lowest first.
 	Ahead []SignedRevision
+	// IsReplaced is set if a snapshot since the chain's last change shows that the cluster was set back or restored.
+	IsReplaced bool
 }
 
 // SignedRevision is a snapshot's last revision with its Lineage.Events.
@@ -45,22 +47,26 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 			t.Base = base.Meta
 			t.Segments, t.Bytes = n.measureFrom(base, n.Last)
 		}
-		t.Ahead = x.revisionsAhead(n)
+		t.Ahead, t.IsReplaced = x.snapshotsSince(n)
 		return t, true
 	}
 	return Tail{}, false
 }
 
-// revisionsAhead returns Bases.Ahead. It includes the snapshots of other timelines, because a chain can still become part of those.
-func (x *Index) revisionsAhead(n *node) (all []SignedRevision) {
+// snapshotsSince returns Bases.Ahead and Bases.IsReplaced. It includes the snapshots of other timelines, because a chain that
+// continues could become part of those.
+func (x *Index) snapshotsSince(n *node) (ahead []SignedRevision, isReplaced bool) {
 	for _, s := range x.snapshots {
-		isAhead := s.eligible && s.source == n.source && s.revision > n.Last
-		if isAhead && s.Lineage != nil && s.Lineage.Events != "" && n.chain.HasBase(s.Meta) {
-			all = append(all, SignedRevision{s.revision, s.Lineage.Events})
+		switch {
+		case !s.eligible || s.source != n.source || s.Lineage == nil || s.WithoutQuorum():
+		case s.revision < n.Last || isAcrossRestore(s.revision, n.Last):
+			isReplaced = isReplaced || !n.reached.After(s.Lineage.Recorded)
+		case s.Lineage.Events != "" && n.chain.HasBase(s.Meta):
+			ahead = append(ahead, SignedRevision{s.revision, s.Lineage.Events})
 		}
 	}
-	slices.SortFunc(all, func(a, b SignedRevision) int { return cmp.Compare(a.Revision, b.Revision) })
-	return all
+	slices.SortFunc(ahead, func(a, b SignedRevision) int { return cmp.Compare(a.Revision, b.Revision) })
+	return slices.Compact(ahead), isReplaced
 }
 
 func (x *Index) followsGap(root *node) bool {

@@ -24,6 +24,7 @@ const (
 var (
 	errSetBack  = errors.New("etcd's revision is lower than the recorded one, so its data was replaced")
 	errDiverged = errors.New("etcd's last recorded revision differs from the recording")
+	errReplaced = errors.New("a snapshot shows that etcd has had other data since the last recorded change")
 	errUnproved = errors.New("nothing shows that the cluster is still the same, because its last revision has no recorded event")
 	errStalled  = fmt.Errorf("etcd did not send its next changes within %s", maxStall)
 	errHuge     = errors.New("one revision does not fit into the scratch space")
@@ -32,7 +33,7 @@ var (
 // isGap reports whether the changes that a watch has missed cannot or must not be had from any member.
 func isGap(err error) bool {
 	causes := []error{
-		errSetBack, errDiverged, errUnproved, errStalled, errHuge, changes.ErrBroken,
+		errSetBack, errDiverged, errReplaced, errUnproved, errStalled, errHuge, changes.ErrBroken,
 		etcd.ErrCompacted, etcd.ErrLargeResponse, etcd.ErrLargeBacklog, etcd.ErrCatchUp,
 	}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })

@@ -213,10 +213,13 @@ func (r *Recorder) End() time.Time {
 func (r *Recorder) SetBases(of changes.Tail) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if isCurrentChain := r.continuesTail || of.Until.After(r.notBefore); !isCurrentChain {
+	awaitsTail := r.continuesTail && !r.tailUsed
+	// The copy of a Talos cluster has the same source, but other revisions.
+	isOwn := r.end.Revision != 0 && !snapshot.IsRestoredSince(min(of.Last, r.end.Revision), max(of.Last, r.end.Revision))
+	if isCurrentChain := awaitsTail || isOwn && (r.continuesTail || of.Until.After(r.notBefore)); !isCurrentChain {
 		return
 	}
-	r.bases.Ahead = of.Ahead
+	r.bases.Ahead, r.bases.IsReplaced = of.Ahead, of.IsReplaced
 	if of.Base != nil {
 		r.bases.Base = new(*of.Base) // A copy lets the caller's listing be freed.
 	}
@@ -272,7 +275,8 @@ func (r *Recorder) Drain(ctx context.Context) error {
 	return r.await(ctx, func() (bool, error) { return len(r.queue) == 0 && len(r.notes) == 0, r.state.UploadError })
 }
 
-// Flush waits until the store has every change that etcd had at the call. It fails as soon as the watch or an upload does.
+// Flush waits until the store has every change that etcd had at the call. It fails as soon as an upload does. If the watch
+// fails, it first waits for the segments that have ended, so that the caller's next snapshot can record them.
 func (r *Recorder) Flush(ctx context.Context) error {
 	var began reading
 	r.locked(func() {
@@ -283,6 +287,9 @@ func (r *Recorder) Flush(ctx context.Context) error {
 	r.check.send()
 	r.upload.send()
 	return r.await(ctx, func() (bool, error) {
+		if len(r.queue) > 0 && r.state.UploadError == nil {
+			return !r.confirmed.Before(began.wall), nil
+		}
 		return !r.confirmed.Before(began.wall), cmp.Or(r.state.WatchError, r.state.UploadError)
 	})
 }

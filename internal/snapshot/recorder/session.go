@@ -34,7 +34,7 @@ type session struct {
 	sum      snapshot.EventSum
 	// signed is the signature that sum must have if the chain has no sum of its own, or is empty.
 	signed string
-	// ahead has the revisions of earlier snapshots that the chain has yet to record. aheadSum is that of the first one's events so far.
+	// ahead has the revisions of earlier snapshots that are still to be compared. aheadSum is that of the first one's events so far.
 	ahead    []changes.SignedRevision
 	aheadSum snapshot.EventSum
 	// awaited is the revision that etcd had at the time asked, until it has been received.
@@ -205,9 +205,12 @@ func (s *session) expectBaseEvents() bool {
 // one that has the chain's last revision too.
 func (s *session) expectAhead(revision int64, isNewChain bool) error {
 	s.ahead = slices.DeleteFunc(slices.Clone(s.ahead), func(ahead changes.SignedRevision) bool {
-		return isNewChain || ahead.Revision <= s.end.Revision || snapshot.IsRestoredSince(s.end.Revision, ahead.Revision)
+		return isNewChain || ahead.Revision < s.end.Revision
 	})
-	if len(s.ahead) > 0 && revision < s.ahead[len(s.ahead)-1].Revision {
+	switch {
+	case s.bases.IsReplaced:
+		return errReplaced
+	case len(s.ahead) > 0 && revision < s.ahead[len(s.ahead)-1].Revision:
 		return errSetBack
 	}
 	return nil
@@ -215,7 +218,7 @@ func (s *session) expectAhead(revision int64, isNewChain bool) error {
 
 // compareAhead takes the next event, or nil at the end of a response. It fails before a differing revision becomes part of the chain.
 func (s *session) compareAhead(e *etcd.Event) error {
-	if len(s.ahead) > 0 && s.aheadSum != (snapshot.EventSum{}) && (e == nil || e.ModRevision != s.ahead[0].Revision) {
+	if len(s.ahead) > 0 && (e == nil && s.aheadSum != (snapshot.EventSum{}) || e != nil && e.ModRevision > s.ahead[0].Revision) {
 		for ended := s.ahead[0].Revision; len(s.ahead) > 0 && s.ahead[0].Revision == ended; s.ahead = s.ahead[1:] {
 			if !s.config.Archive.Key.HasSignedEvents(s.ahead[0].Events, s.aheadSum) {
 				s.discard() // The earlier revisions may be another cluster's too, and the next snapshot has them.
@@ -239,10 +242,13 @@ func (s *session) receive(ctx context.Context, next etcd.Watch) error {
 				if arrival.Time.IsZero() {
 					arrival = changes.Arrival{Time: s.clock.wall, CatchUp: s.isBehind(), Partial: true}
 				}
+				if err := s.compareAhead(&e); err != nil {
+					return err
+				}
 				if e.ModRevision == s.repeated && s.repeated != 0 {
 					return changes.AddEvent(&s.sum, protoOf(e))
 				}
-				if err := cmp.Or(s.compare(), s.compareAhead(&e)); err != nil {
+				if err := s.compare(); err != nil {
 					return err
 				}
 				if e.Deleted && len(leases) > 0 { // A lease may have ended, and a client can grant its ID again.

@@ -148,7 +148,7 @@ func (s *Set) timelineOfChain(c *Chain) *Timeline {
 		}
 	}
 	for _, t := range slices.Backward(all[1:]) {
-		if t.start != nil && t.start.Recorded.Before(c.Until) || t.start == nil && !t.From.After(c.Until) {
+		if t.start != nil && t.start.Recorded.Before(c.Seen) || t.start == nil && !t.From.After(c.Until) {
 			return t
 		}
 	}
