@@ -4,7 +4,7 @@ description: A Kubernetes operator that runs etcd clusters and rejects changes t
 type: application
 # version is the newest release in docs/operate/upgrade.md. Packaging sets both fields to the
 # version that is built. The image tag defaults to appVersion.
-version: 0.6.0
+version: 0.7.0
 appVersion: latest
 kubeVersion: ">=1.33.0-0"
 keywords: [etcd, quorum, operator, admission]
