@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
@@ -53,8 +52,11 @@ func (f *Facts) refuseUndo() {
 // refuseTarget records a blocker if an error means that the store cannot give the target's state.
 func (f *Facts) refuseTarget(err error) bool {
 	refused := errors.Is(err, changes.ErrTarget) || errors.Is(err, changes.ErrBroken)
+	if target, is := errors.AsType[changes.TargetError](err); is {
+		err = target.Cause
+	}
 	if refused {
-		f.prospect.Unrestorable = strings.TrimPrefix(conditions.OneLine(err), changes.ErrTarget.Error()+": ")
+		f.prospect.Unrestorable = conditions.OneLine(err)
 	}
 	return refused
 }

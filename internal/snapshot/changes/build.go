@@ -106,7 +106,7 @@ func (a Archive) advance(ctx context.Context, f File, p Point) (_ File, err erro
 	case err == nil:
 		err = fmt.Errorf("%w: snapshot %s leads to revision %d instead of %d", ErrBroken, p.Base.Name, f.Revision, p.Revision)
 	case errors.Is(err, snapshot.ErrRevision):
-		err = fmt.Errorf("%w: %s: %w", ErrTarget, p.Base.Name, err)
+		err = TargetError{fmt.Errorf("%s: %w", p.Base.Name, err)}
 	case errors.Is(err, snapshot.ErrDiverged):
 		err = fmt.Errorf("%w: %s: %w", ErrBroken, p.Base.Name, err)
 	}

@@ -3,7 +3,6 @@ package changes
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
@@ -114,7 +113,7 @@ func (a Archive) Refuse(ctx context.Context, x *Index, err error) error {
 			doubt.Candidates[i].Keys, doubt.Candidates[i].KeysAt = c.Keys+added, c.Revision
 		}
 	}
-	return fmt.Errorf("%w: %w", ErrTarget, doubt)
+	return TargetError{doubt}
 }
 
 // countAddedKeys returns how many more keys a point has than its base.

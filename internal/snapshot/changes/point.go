@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -91,7 +92,7 @@ func (p Point) CheckUndo(t v1alpha1.RestoreTarget, current int64) error {
 	isReplaced := snapshot.IsRestoredSince(p.Revision, current)
 	// An Etcd's first part has no UndoOf. Its restore stopped before the second part, but may have been repeated without undo.
 	if p.Base.UndoOf != "" && (current == 0 || isReplaced) || p.Base.Kind() == snapshot.KindFirstPart && isReplaced {
-		return fmt.Errorf("%w: %s", ErrTarget, SafetyRefusal(p.Base.Name, p.Base.UndoOf))
+		return TargetError{errors.New(SafetyRefusal(p.Base.Name, p.Base.UndoOf))}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ func (x *Index) search(t v1alpha1.RestoreTarget) (search, error) {
 		}
 	}
 	if set != 1 || t.Revision < 0 {
-		return search{}, fmt.Errorf("%w: set exactly one of time, revision and latest", ErrTarget)
+		return search{}, TargetError{errors.New("set exactly one of time, revision and latest")}
 	}
 	if t.BaseSnapshot == "" {
 		return search{Index: x}, nil
@@ -72,7 +73,7 @@ func (x *Index) refuse(why string, args ...any) error {
 	if held := x.heldRevisions(most); held != "" {
 		text += "; snapshots hold revisions " + held
 	}
-	return fmt.Errorf("%w: %s; %s", ErrTarget, fmt.Sprintf(why, args...), text)
+	return TargetError{fmt.Errorf("%s; %s", fmt.Sprintf(why, args...), text)}
 }
 
 // heldRevisions lists the newest runs of revisions in the snapshots' histories.

@@ -27,6 +27,13 @@ var (
 	ErrBroken = errors.New("the recorded changes are broken")
 )
 
+// TargetError is ErrTarget with its cause.
+type TargetError struct{ Cause error }
+
+func (e TargetError) Error() string { return ErrTarget.Error() + ": " + e.Cause.Error() }
+
+func (e TargetError) Unwrap() []error { return []error{ErrTarget, e.Cause} }
+
 // Owner is the cluster that a backup belongs to.
 type Owner struct {
 	// Namespace and Cluster name the Etcd or the TalosCluster. They may be empty for a TalosCluster.
