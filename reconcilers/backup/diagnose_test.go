@@ -62,7 +62,8 @@ func TestStoreResponsesAreDiagnosed(t *testing.T) {
 		reason, want string
 	}{
 		{"AccessDenied", http.StatusForbidden, httptest.NewServer, v1alpha1.ReasonStoreUnusable,
-			"Cannot use bucket backups at URL: access denied: AccessDenied. Check the credentials (spec.objectStore.credentialsRef) and their permissions; Quorate retries automatically."},
+			"Cannot use bucket backups at URL: access denied: AccessDenied. " +
+				"Check the credentials (spec.objectStore.credentialsRef) and their permissions. Quorate retries automatically."},
 		{"NoSuchBucket", http.StatusNotFound, httptest.NewServer, v1alpha1.ReasonStoreUnusable,
 			"Cannot use bucket backups at URL: bucket backups does not exist; create it or correct the bucket name. Quorate retries automatically."},
 		{"SlowDown", http.StatusServiceUnavailable, httptest.NewServer, v1alpha1.ReasonStoreUnreachable,

@@ -102,8 +102,7 @@ func (c *externalSubject) readCredentials(ctx context.Context) error {
 // CheckAvailable implements engine.Source.
 func (c *externalSubject) CheckAvailable(ctx context.Context) error {
 	if c.unusable != nil {
-		text := "Cannot use spec.credentialsRef: " + conditions.Sentence(c.unusable)
-		return engine.Problem{Reason: v1alpha1.ReasonCredentialsUnusable, Text: text, Stalls: true}
+		return engine.Problem{Reason: v1alpha1.ReasonCredentialsUnusable, Stalls: true}.Because("Cannot use spec.credentialsRef", c.unusable)
 	}
 	return c.Source.CheckAvailable(ctx)
 }

@@ -56,8 +56,9 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 		reason, want string
 	}{
 		{"refused", fmt.Errorf("%w: AccessDenied", store.ErrDenied), v1alpha1.ReasonStoreUnusable,
-			"Cannot delete old snapshots from bucket backups at https://s3.example.com: access denied: AccessDenied. Check the credentials (spec.objectStore.credentialsRef) and their permissions; Quorate retries automatically. " +
-				"If the bucket is meant to refuse deletions, give it a lifecycle rule, and set spec.lifecycleExpirationDays to the rule's age."},
+			"Cannot delete old snapshots from bucket backups at https://s3.example.com: access denied: AccessDenied. " +
+				"(1) Check the credentials (spec.objectStore.credentialsRef) and their permissions. Quorate retries automatically. " +
+				"(2) If the bucket is meant to refuse deletions, give it a lifecycle rule, and set spec.lifecycleExpirationDays to the rule's age."},
 		{"locked", errors.New("locked"), v1alpha1.ReasonStoreUnusable,
 			"Snapshots are taken, but old ones cannot be deleted: locked. Quorate retries automatically."},
 	} {

@@ -72,7 +72,7 @@ func (c *talosSubject) open(ctx context.Context) (_ store.Store, _ backup.Keys, 
 		c.machines, err = r.Plane.Machines(ctx, name.Namespace, name.Name)
 	}
 	if errors.Is(err, talos.ErrBundle) {
-		err = engine.Problem{Reason: v1alpha1.ReasonBundleUnusable, Text: "Cannot encrypt snapshots: " + conditions.Sentence(err), Stalls: true}
+		err = engine.Problem{Reason: v1alpha1.ReasonBundleUnusable, Stalls: true}.Because("Cannot encrypt snapshots", err)
 	}
 	return c.store, c.keys, err
 }
@@ -89,10 +89,12 @@ func (c *talosSubject) CheckAvailable(ctx context.Context) error {
 	case err == nil:
 		text := fmt.Sprintf("A restore is in progress (the store contains its marker %s). No snapshots are taken or deleted until the restore ends.", snapshot.MarkerName)
 		isOverdue := m.Failure != "" || m.RejoinSince != nil && c.reconciler.Clock.Since(*m.RejoinSince) > rejoinPatience
+		p := v1alpha1.Problem{Cause: text}
 		if isOverdue {
-			text += " The restore is paused or waiting, so new writes are not backed up. To see why, run " + shell.Command("quorate", "operation", "list", "-n", c.object.Namespace) + "."
+			p.Risk = "The restore is paused or waiting, so new writes are not backed up."
+			p.Steps = conditions.Run("To see why, run", shell.Command("quorate", "operation", "list", "-n", c.object.Namespace))
 		}
-		return engine.Problem{Reason: v1alpha1.ReasonRestoreInProgress, Text: text, IsOverdue: isOverdue}
+		return engine.Problem{Reason: v1alpha1.ReasonRestoreInProgress, IsOverdue: isOverdue}.With(p)
 	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
 		return nil
 	case restore.Unusable(err):

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 // What a person has to heal stalls the backup, in words with the remedy; it goes on by
@@ -38,9 +39,11 @@ func TestStalls(t *testing.T) {
 		{"no credentials", func(w *world) { w.broken["settings"] = fmt.Errorf("%w: there is no Secret", store.ErrSettings) },
 			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: invalid object store settings: there is no Secret. Quorate retries automatically."},
 		{"refused", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w: AccessDenied", store.ErrDenied) },
-			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: access denied: AccessDenied. Check the credentials (spec.objectStore.credentialsRef) and their permissions; Quorate retries automatically."},
+			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: access denied: AccessDenied. " +
+				"Check the credentials (spec.objectStore.credentialsRef) and their permissions. Quorate retries automatically."},
 		{"refused without a known reason", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w", store.ErrRefused) },
-			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: request rejected. Check spec.objectStore and the bucket's settings; Quorate retries automatically."},
+			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: request rejected. " +
+				"Check spec.objectStore and the bucket's settings. Quorate retries automatically."},
 		{"no control plane", func(w *world) {
 			for n := range 3 {
 				w.remove(&v1alpha1.TalosMachine{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("cp-%d", n+1)}})
@@ -59,6 +62,7 @@ func TestStalls(t *testing.T) {
 			w.is("Ready", metav1.ConditionFalse, c.reason, c.want)
 			w.is("Stalled", metav1.ConditionTrue, c.reason, c.want)
 			w.is("Reconciling", "", "", "")
+			statusscreen.Check(t, statusscreen.OfTalos(w.backup()), "kubectl describe talosetcdbackup/nightly")
 			w.reconcile()
 			if got := w.took(); len(got) != 1 {
 				t.Errorf("events: %q", got)

@@ -85,13 +85,13 @@ func (o *Outcome) afterDeletion(was failedDeletions, err error) failedDeletions 
 	problem, ok := o.diagnoseStore("delete old snapshots from", err)
 	switch {
 	case !ok:
-		problem = Problem{
-			Reason: v1alpha1.ReasonStoreUnusable,
-			Text:   "Snapshots are taken, but old ones cannot be deleted: " + conditions.Sentence(err) + " " + Retrying,
-		}
+		problem = Problem{Reason: v1alpha1.ReasonStoreUnusable}.Because("Snapshots are taken, but old ones cannot be deleted", err,
+			o.names.Retrying)
 	case errors.Is(err, store.ErrDenied), errors.Is(err, store.ErrRefused):
-		problem.Text += " If the bucket is meant to refuse deletions, give it a lifecycle rule, " +
-			"and set " + o.names.LifecycleDays + " to the rule's age."
+		parts := problem.Described()
+		parts.Steps = append(parts.Steps, conditions.Do("If the bucket is meant to refuse deletions, give it a lifecycle rule, "+
+			"and set "+o.names.LifecycleDays+" to the rule's age")...)
+		problem = problem.With(parts)
 	}
 	failures := was.backoff.After(o.env.Clock.Now(), false)
 	o.AgainWithin(failures.Until().Sub(o.env.Clock.Now()))

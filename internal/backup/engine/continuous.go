@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
@@ -110,11 +109,10 @@ func (c *continuous) reconfigure(ctx context.Context) error {
 	return nil
 }
 
-var awaitsUpload = Problem{
-	Reason: v1alpha1.ReasonStoreUnusable,
-	Text: "The cluster or the settings have changed, and the last changes from before cannot be uploaded yet. " +
-		"They wait in scratch space, where a restart would erase them. Nothing else is recorded until then. " + Retrying,
-}
+var awaitsUpload = Problem{Reason: v1alpha1.ReasonStoreUnusable}.With(v1alpha1.Problem{
+	Cause: "The cluster or the settings have changed, and the last changes from before cannot be uploaded yet.",
+	Risk:  "They wait in scratch space, where a restart would erase them. Nothing else is recorded until then.", Detail: Retrying,
+})
 
 // record starts the recorder, and finds out what can be restored. No failure of it keeps a snapshot from being taken.
 func (c *continuous) record(ctx context.Context) error {
@@ -166,16 +164,10 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 	}
 	x := c.list(ctx, recorder.State{}, false)
 	if x == nil {
-		return Problem{
-			Reason: v1alpha1.ReasonStoreUnusable,
-			Text:   "Cannot list the recorded changes: " + conditions.Sentence(c.listErr) + " " + Retrying,
-		}
+		return Problem{Reason: v1alpha1.ReasonStoreUnusable}.Because("Cannot list the recorded changes", c.listErr, Retrying)
 	}
 	if c.unclosed != nil {
-		return Problem{
-			Reason: v1alpha1.ReasonStoreUnusable,
-			Text:   "Cannot store the end of the previous recording: " + conditions.Sentence(c.unclosed) + " " + Retrying,
-		}
+		return Problem{Reason: v1alpha1.ReasonStoreUnusable}.Because("Cannot store the end of the previous recording", c.unclosed, Retrying)
 	}
 	config.NotBefore = x.End()
 	// A chain that ended in a dispute may have come from a member with wrong data.
@@ -193,8 +185,8 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 	}
 	started, err := recorder.Start(config)
 	if err != nil {
-		return Problem{Reason: v1alpha1.ReasonRecordingLimit, Text: "Changes are not recorded: " + conditions.Sentence(err) +
-			" Raise the manager's memory limit and GOMEMLIMIT, or remove spec.continuous from another backup. " + Retrying}
+		return Problem{Reason: v1alpha1.ReasonRecordingLimit}.Because("Changes are not recorded", err,
+			"Raise the manager's memory limit and GOMEMLIMIT, or remove spec.continuous from another backup", Retrying)
 	}
 	r.settings, r.destination = c.recorderSettings(cluster), c.settings.Destination
 	r.locked(func() {

@@ -7,14 +7,15 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
-// Retrying ends the text of a problem that may pass.
-const Retrying = "Quorate retries automatically."
+// Retrying ends the text of a problem that may pass. A problem that can end a single run uses Names.Retrying instead.
+const Retrying = setting.Retrying
 
 // MaxLogged bounds an error in the log, in bytes. The store chooses part of its text.
 const MaxLogged = 2 << 10
@@ -32,15 +33,15 @@ var storeFailures = []struct {
 	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "reach", false},
 }
 
-// storeRemedy returns the text before Retrying for an error of the object store.
+// storeRemedy says what to do about an error of the object store, or is empty.
 func storeRemedy(err error, names backup.Names) string {
 	switch {
 	case errors.Is(err, store.ErrDenied):
-		return "Check " + names.Permissions + "; "
+		return "Check " + names.Permissions
 	case errors.Is(err, store.ErrRefused):
-		return "Check " + names.Store + " and the bucket's settings; "
+		return "Check " + names.Store + " and the bucket's settings"
 	case errors.Is(err, store.ErrFull):
-		return "Free up disk space, " + names.ShortenRetention + " "
+		return "Free up disk space, " + names.ShortenRetention
 	}
 	return ""
 }
@@ -63,20 +64,20 @@ func (o *Outcome) diagnoseStore(action string, err error) (Problem, bool) {
 			continue
 		}
 		o.env.Log.Info("cannot use the object store", "store", o.store, "error", conditions.Cut(dial.Detail(err), MaxLogged))
-		return Problem{
-			Reason: f.reason, Stalls: f.stalls,
-			Text: fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), o.store, CauseOf(err), storeRemedy(f.kind, o.names), Retrying),
-		}, true
+		cause := fmt.Sprintf("Cannot %s %s", cmp.Or(action, f.action), o.store)
+		return Problem{Reason: f.reason, Stalls: f.stalls}.Because(cause, plain(err), storeRemedy(f.kind, o.names), o.names.Retrying), true
 	}
 	return Problem{}, false
 }
 
 // CauseOf returns a sentence about an error of the store, without the transport's details.
-func CauseOf(err error) string {
+func CauseOf(err error) string { return conditions.Sentence(plain(err)) }
+
+func plain(err error) error {
 	if text := store.Cause(err); text != "" {
-		err = errors.New(text)
+		return errors.New(text)
 	}
-	return conditions.Sentence(err)
+	return err
 }
 
 // diagnose explains an error for the status. It returns false for an error of the host.
@@ -89,21 +90,22 @@ func (o *Outcome) diagnose(err error) (Problem, bool) {
 	}
 	for _, known := range snapshotFailures {
 		if errors.Is(err, known.is) {
-			return Problem{Reason: known.reason, Text: known.begins + conditions.Sentence(err) + known.remedy, Stalls: known.stalls}, true
+			return Problem{Reason: known.reason, Stalls: known.stalls}.Because(known.cause, err, known.remedy), true
 		}
 	}
 	return Problem{}, false
 }
 
 var snapshotFailures = []struct {
-	is             error
-	reason         string
-	begins, remedy string
-	stalls         bool
+	is            error
+	reason        string
+	cause, remedy string
+	stalls        bool
 }{
-	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "Cannot encrypt snapshots: ", "", true},
-	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot failed verification and is not listed: ", " Quorate will take another snapshot.", false},
-	{ErrNoControlPlane, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: ", "", true},
+	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "Cannot encrypt snapshots", "", true},
+	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot failed verification and is not listed",
+		"Quorate will take another snapshot.", false},
+	{ErrNoControlPlane, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot", "", true},
 }
 
 // ErrNoControlPlane means that a Talos cluster has no member to take a snapshot of.

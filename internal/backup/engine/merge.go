@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -98,7 +97,7 @@ func (c *merger) mergeAll(ctx context.Context, records []changes.Parts) (merged,
 	if err := c.report(ctx); err != nil { // A snapshot's result does not wait for the merge.
 		return nil, nil, err
 	}
-	var failure string
+	var failure v1alpha1.Problem
 	for _, record := range records {
 		switch err := c.mergeOne(ctx, record); {
 		case err == nil:
@@ -111,9 +110,9 @@ func (c *merger) mergeAll(ctx context.Context, records []changes.Parts) (merged,
 			unmerged, failure = append(unmerged, record), mergeFailure(record, err)
 		}
 	}
-	c.memory.merges = c.memory.merges.After(c.env.Clock.Now(), failure == "")
+	c.memory.merges = c.memory.merges.After(c.env.Clock.Now(), len(unmerged) == 0)
 	c.out.MergeFailure = &failure
-	if failure == "" {
+	if len(unmerged) == 0 {
 		return merged, nil, nil
 	}
 	c.out.AgainWithin(c.memory.merges.Until().Sub(c.env.Clock.Now()))
@@ -131,13 +130,18 @@ func (c *merger) mergeOne(ctx context.Context, record changes.Parts) error {
 	})
 }
 
-func mergeFailure(record changes.Parts, err error) string {
-	text := fmt.Sprintf("Cannot merge the parts of safety snapshot %s: %s ", record.Name, conditions.Cut(conditions.Sentence(err), conditions.MaxNote/2))
-	if errors.Is(err, changes.ErrBroken) || errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, store.ErrNotFound) {
-		return text + fmt.Sprintf("A part is missing or damaged, so restore %s cannot be undone completely. Check the bucket's lifecycle rules and who has write access. "+
-			"The first part is snapshot %s, which you can restore by that name.", record.UndoOf, record.Base.Name)
+func mergeFailure(record changes.Parts, err error) v1alpha1.Problem {
+	p := v1alpha1.Problem{
+		Cause:  "Cannot merge the parts of safety snapshot " + record.Name,
+		Detail: conditions.Cut(conditions.OneLine(err), conditions.MaxNote/2),
+		Steps:  conditions.Do("The parts are kept, and Quorate can restore them. " + Retrying),
 	}
-	return text + "The parts are kept, and Quorate can restore them. " + Retrying
+	if errors.Is(err, changes.ErrBroken) || errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, store.ErrNotFound) {
+		p.Risk = "A part is missing or damaged, so restore " + record.UndoOf + " cannot be undone completely."
+		p.Steps = conditions.Do("Check the bucket's lifecycle rules and who has write access. " +
+			"The first part is snapshot " + record.Base.Name + ", which you can restore by that name.")
+	}
+	return p
 }
 
 // deleteParts deletes what only the merged snapshots needed, and what restores that did not happen have left. The

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 const (
@@ -23,6 +24,8 @@ const (
 // Problem is why a backup or its recording does not work. Reason and Text are those of a condition.
 type Problem struct {
 	Reason, Text string
+	// Parts are those that Text joins. They are nil if Text is short and has no command.
+	Parts *v1alpha1.Problem
 	// Stalls is set if a person has to act.
 	Stalls bool
 	// IsOverdue is set if a pause that is no failure by itself has lasted too long.
@@ -32,6 +35,27 @@ type Problem struct {
 }
 
 func (p Problem) Error() string { return p.Text }
+
+// With returns the problem with parts, and with the text that joins them.
+func (p Problem) With(parts v1alpha1.Problem) Problem {
+	parts = conditions.WithMessage(parts)
+	p.Text, p.Parts = parts.Message, &parts
+	return p
+}
+
+// Because is With for a cause, the error behind it, and one step, whose sentences may be empty.
+func (p Problem) Because(cause string, err error, remedy ...string) Problem {
+	detail := conditions.Cut(conditions.OneLine(err), MaxLogged)
+	return p.With(v1alpha1.Problem{Cause: cause, Detail: detail, Steps: conditions.Do(conditions.Sentences(remedy...))})
+}
+
+// Described returns the parts. A problem without parts is its own cause.
+func (p Problem) Described() v1alpha1.Problem {
+	if p.Parts == nil {
+		return v1alpha1.Problem{Cause: p.Text}
+	}
+	return *p.Parts.DeepCopy()
+}
 
 var (
 	// InTransition is no failure.
@@ -71,7 +95,7 @@ type Outcome struct {
 	// DeletionFailure is zero unless the last attempt to prune has failed.
 	DeletionFailure Problem
 	// MergeFailure is nil if no merge was attempted, and empty if all have succeeded.
-	MergeFailure *string
+	MergeFailure *v1alpha1.Problem
 
 	env   *Environment
 	store string

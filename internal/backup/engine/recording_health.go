@@ -136,10 +136,12 @@ func (r *recordingState) noteMismatch(at time.Time) {
 // verdict returns the reason and the message of the condition Recording.
 func (r recordingState) verdict(now time.Time) Problem {
 	problem := r.diagnose(now)
-	if r.note != "" {
-		problem.Text += " " + r.note
+	if r.note == "" {
+		return problem
 	}
-	return problem
+	parts := problem.Described()
+	parts.Detail = conditions.Sentences(parts.Detail, r.note)
+	return problem.With(parts)
 }
 
 func (r recordingState) diagnose(now time.Time) Problem {
@@ -163,10 +165,12 @@ func (r recordingState) diagnose(now time.Time) Problem {
 	case mayHaveStopped && r.WatchError != nil:
 		return diagnoseWatch(r.WatchError, r.names)
 	case isAhead:
-		return Problem{Reason: changes.ReasonClockSetBack,
-			Text: "The " + r.names.Process + "'s clock was set back. " +
-				"Changes are recorded, and can be restored by revision or as the latest state, " +
-				"but not by time until " + conditions.Time(r.Stored.Until) + ". Check " + r.names.Clocks + "."}
+		return Problem{Reason: changes.ReasonClockSetBack}.With(v1alpha1.Problem{
+			Cause: "The " + r.names.Process + "'s clock was set back.",
+			Risk: "Changes are recorded, and can be restored by revision or as the latest state, " +
+				"but not by time until " + conditions.Time(r.Stored.Until) + ".",
+			Steps: conditions.Do("Check " + r.names.Clocks),
+		})
 	case isLate:
 		return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "The recording is waiting for etcd or for the object store. " + Retrying}
 	case !r.isSurveyed() || r.survey.base == nil:
@@ -201,35 +205,33 @@ func timeToStart(before *metav1.Condition, interval time.Duration) time.Duration
 }
 
 func (r recordingState) awaitingSnapshot(text string, now time.Time) Problem {
+	problem, parts := Problem{Reason: v1alpha1.ReasonAwaitingSnapshot}, v1alpha1.Problem{Cause: text}
 	if r.snapshotFailed {
-		return Problem{
-			Reason: v1alpha1.ReasonAwaitingSnapshot,
-			Text:   text + " The last attempt failed; the " + r.names.Status + " says why. " + Retrying,
-		}
+		parts.Detail = "The last attempt failed; the " + r.names.Status + " says why. " + Retrying
+		return problem.With(parts)
 	}
 	if r.baseAt.After(now) {
-		text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
+		parts.Detail = "That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
 	}
 	if r.snapshotCommand != "" {
-		text += " To take it now, run " + r.snapshotCommand + "."
+		parts.Steps = conditions.Run("To take it now, run", r.snapshotCommand)
 	}
-	return Problem{Reason: v1alpha1.ReasonAwaitingSnapshot, Text: text}
+	return problem.With(parts)
 }
 
 func diagnoseWatch(err error, names backup.Names) Problem {
 	switch {
 	case errors.Is(err, recorder.ErrNoScratch):
-		return Problem{Reason: v1alpha1.ReasonRecordingLimit, Text: "Changes are not recorded: " + conditions.Sentence(err) +
-			" Check " + names.Scratch + "."}
+		return Problem{Reason: v1alpha1.ReasonRecordingLimit}.Because("Changes are not recorded", err, "Check "+names.Scratch)
 	case login.IsDenied(err):
-		return Problem{Reason: v1alpha1.ReasonWatchFailed,
-			Text: "etcd denies the " + names.Process + " access, so authentication was enabled or changed outside Quorate. " +
-				"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. " +
-				"Undo that change, " + names.FixLogin + ". " + Retrying}
+		return Problem{Reason: v1alpha1.ReasonWatchFailed}.With(v1alpha1.Problem{
+			Cause: "etcd denies the " + names.Process + " access, so authentication was enabled or changed outside Quorate.",
+			Risk:  "Nothing is recorded, and a restore has the users and the authentication of the last snapshot.",
+			Steps: conditions.Do("Undo that change, " + names.FixLogin + ". " + Retrying),
+		})
 	}
-	return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "No member sends its changes: " +
-		conditions.Cut(conditions.Sentence(err), MaxLogged) +
-		" Check that the cluster has a quorum, and that the " + names.Process + " can reach etcd's client port. " + Retrying}
+	return Problem{Reason: v1alpha1.ReasonWatchFailed}.Because("No member sends its changes", err,
+		"Check that the cluster has a quorum, and that the "+names.Process+" can reach etcd's client port", Retrying)
 }
 
 func diagnoseUpload(err error, names backup.Names) Problem {
@@ -240,9 +242,8 @@ func diagnoseUpload(err error, names backup.Names) Problem {
 			break
 		}
 	}
-	problem.Text = "Changes wait in the " + names.Process + "'s scratch space, because they cannot be uploaded: " +
-		CauseOf(err) + " " + remedy + Retrying
-	return problem
+	return problem.Because("Changes wait in the "+names.Process+"'s scratch space, because they cannot be uploaded", plain(err),
+		remedy, Retrying)
 }
 
 // IsIdle reports whether a reason of Recording means that there is nothing to record.

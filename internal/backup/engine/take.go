@@ -229,7 +229,7 @@ func (c *taker) failSnapshot(err error) error {
 	if cluster, _ := c.source.Cluster(); cluster.IsExternal && login.IsDenied(err) {
 		return c.out.stop(AccessDenied)
 	}
-	return c.out.stop(Problem{Reason: v1alpha1.ReasonSnapshotFailed, Text: "Failed to take a snapshot: " + conditions.Sentence(err)})
+	return c.out.stop(Problem{Reason: v1alpha1.ReasonSnapshotFailed}.Because("Failed to take a snapshot", err))
 }
 
 func (c *taker) takeSnapshot(ctx context.Context) (_ snapshot.Meta, err error) {

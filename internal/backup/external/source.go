@@ -56,14 +56,13 @@ func (c Source) CheckAvailable(context.Context) error {
 	case login.IsDenied(failure):
 		return c.cluster.credentials.AccessDenied()
 	case failure != nil:
-		remedy := " " + remedyFor(failure, c.cluster.credentials.names())
-		return engine.Problem{
-			Reason: v1alpha1.ReasonClusterUnavailable,
-			Text:   "No member can be used: " + conditions.Cut(conditions.Sentence(failure), engine.MaxLogged) + remedy,
-		}
+		remedy := remedyFor(failure, c.cluster.credentials.names())
+		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable}.Because("No member can be used", failure, remedy)
 	case c.cluster.isCorrupt:
-		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable, Text: "etcd has the CORRUPT alarm, so a member's data may be wrong. " +
-			"No snapshots are taken or deleted until you have replaced that member and run etcdctl alarm disarm.", Stalls: true}
+		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable, Stalls: true}.With(v1alpha1.Problem{
+			Cause: "etcd has the CORRUPT alarm, so a member's data may be wrong.", Risk: "No snapshots are taken or deleted.",
+			Steps: conditions.Do("Replace that member, and then run etcdctl alarm disarm"),
+		})
 	}
 	return nil
 }

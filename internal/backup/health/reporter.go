@@ -51,6 +51,9 @@ type Reporter struct {
 // Report sets all conditions and gauges. reportSource sets the conditions that only one kind of backup has.
 func (r Reporter) Report(out *engine.Outcome, reportSource func(*backup.Catalog)) {
 	s, before := summary{r, out}, slices.Clone(r.Status.Conditions)
+	if out.Problem != nil {
+		r.Explain(out.Problem.Described()) // Several conditions get its text.
+	}
 	s.reportMerges()
 	s.setReady()
 	r.DescribeRecording()
@@ -79,7 +82,7 @@ func (r Reporter) DescribeRecording() {
 	if !ok {
 		return
 	}
-	r.SetCondition(v1alpha1.ConditionRecording, health.Reason == v1alpha1.ReasonRecording, health.Reason, health.Text)
+	r.SetCondition(v1alpha1.ConditionRecording, health.Reason == v1alpha1.ReasonRecording, health.Reason, r.Explain(health.Described()))
 	if engine.IsIdle(health.Reason) {
 		r.Metrics.ForgetRecording()
 		return

@@ -13,7 +13,7 @@ import (
 func (c *summary) reportRetention() {
 	spec := c.Policy
 	rule := spec.Lifecycle()
-	reason, failure := c.out.DeletionFailure.Reason, v1alpha1.Problem{Cause: c.out.DeletionFailure.Text}
+	reason, failure := c.out.DeletionFailure.Reason, c.out.DeletionFailure.Described()
 	if rule.IsSet() {
 		seen := cmp.Or(c.out.Catalog, &backup.Catalog{})
 		reason = v1alpha1.ReasonLifecycleRule

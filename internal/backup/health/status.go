@@ -28,13 +28,14 @@ type summary struct {
 func (c *summary) reportMerges() {
 	catalog, failure := c.out.Catalog, c.out.MergeFailure
 	switch {
-	case catalog != nil && catalog.RecordsErr == nil && len(catalog.Records) == 0, failure != nil && *failure == "":
+	case catalog != nil && catalog.RecordsErr == nil && len(catalog.Records) == 0, failure != nil && failure.Cause == "":
 		c.RemoveConditions(v1alpha1.ConditionMergeFailed)
 	case failure != nil:
-		if was := c.Condition(v1alpha1.ConditionMergeFailed); was == nil || was.Message != *failure {
-			c.Warn(v1alpha1.ConditionMergeFailed, *failure)
+		text := c.Explain(*failure)
+		if was := c.Condition(v1alpha1.ConditionMergeFailed); was == nil || was.Message != text {
+			c.Warn(v1alpha1.ConditionMergeFailed, text)
 		}
-		c.SetCondition(v1alpha1.ConditionMergeFailed, true, v1alpha1.ReasonSnapshotFailed, *failure)
+		c.SetCondition(v1alpha1.ConditionMergeFailed, true, v1alpha1.ReasonSnapshotFailed, text)
 	}
 }
 
@@ -159,7 +160,10 @@ func (c *summary) judgeRecording(hasRecorder bool) {
 		c.out.AgainWithin(time.Minute) // No recorder reports the end of the problem.
 	}
 	if c.Condition(v1alpha1.ConditionReady).Status == metav1.ConditionTrue {
-		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNotRecording, "Snapshots work, but the continuous backup does not. "+is.Message)
+		recording, _ := c.Engine.DescribeRecording(c.Status, c.Policy, c.Clock.Now())
+		p := recording.Described()
+		p.Cause = "Snapshots work, but the continuous backup does not. " + p.Cause
+		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNotRecording, c.Explain(p))
 	}
 }
 

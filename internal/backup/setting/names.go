@@ -1,10 +1,15 @@
 // Package setting names the settings of a backup in messages, as the fields of a resource or as the flags of a command.
 package setting
 
+// Retrying says that a problem may pass by itself.
+const Retrying = "Quorate retries automatically."
+
 // Names are the parts of a message that differ between a backup resource and a command.
 type Names struct {
 	// Process runs the backup, and Status is where it reports a failure. Both follow "the".
 	Process, Status string
+	// Retrying is empty for a command that makes one attempt.
+	Retrying string
 	// These name settings.
 	Store, Schedule, Retention, Keep, Window, LifecycleDays, Identities string
 	// These follow "Check".
@@ -22,13 +27,13 @@ type Names struct {
 
 // Spec has the Names for a backup resource.
 var Spec = Names{
-	Process: "manager", Status: "condition Ready",
+	Process: "manager", Status: "condition Ready", Retrying: Retrying,
 	Store: "spec.objectStore", Schedule: "spec.schedule", Retention: "spec.retention", Keep: "spec.keep", Window: "spec.continuous.window",
 	LifecycleDays: "spec.lifecycleExpirationDays", Identities: "the Secret",
 	Permissions:      "the credentials (spec.objectStore.credentialsRef) and their permissions",
 	Clocks:           "the clocks of the manager's nodes",
 	Scratch:          "the object stores of this namespace's backups, and the manager's disk",
-	ShortenRetention: "or shorten the retention;",
+	ShortenRetention: "or shorten the retention",
 	FixLogin:         "update an ExternalEtcdBackup's credentials, or let an Etcd's spec.etcd.auth manage authentication",
 	SeparateCopy:     "delete the backup or give it another prefix",
 
@@ -42,7 +47,7 @@ var Spec = Names{
 
 // Flags has the Names for quorate backup run, and for the other commands that have --store.
 var Flags = Names{
-	Process: "command", Status: "log",
+	Process: "command", Status: "log", Retrying: Retrying,
 	Store: "--store", Schedule: "--schedule", Retention: "--retention", Keep: "the --keep flags", Window: "--window",
 	LifecycleDays: "--lifecycle-expiration-days", Identities: "the file of --identity",
 	Permissions: "the permissions of the directory or of the credentials",

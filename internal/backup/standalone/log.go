@@ -4,7 +4,6 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -16,14 +15,13 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 )
 
-// newLogger removes gRPC's details from every message and error. retrying replaces engine.Retrying.
-func newLogger(w io.Writer, retrying string) *slog.Logger {
+// newLogger removes gRPC's details from every message and error.
+func newLogger(w io.Writer) *slog.Logger {
 	shorten := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key != slog.MessageKey && a.Key != "error" && a.Key != "err" {
 			return a
 		}
-		text := strings.ReplaceAll(conditions.WithoutRPC(a.Value.String()), engine.Retrying, retrying)
-		return slog.String(a.Key, strings.TrimRight(text, "; "))
+		return slog.String(a.Key, conditions.WithoutRPC(a.Value.String()))
 	}
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{ReplaceAttr: shorten}))
 }

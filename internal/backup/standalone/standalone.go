@@ -25,7 +25,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/external"
 	"github.com/quorate/quorate/internal/backup/health"
 	"github.com/quorate/quorate/internal/backup/setting"
-	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -123,7 +122,7 @@ func Run(ctx context.Context, c Config) error {
 	requests := make(chan os.Signal, 1)
 	notifyOfRequests(requests)
 	defer signal.Stop(requests)
-	r := newRunner(c, newLogger(c.Log, engine.Retrying))
+	r := newRunner(c, newLogger(c.Log))
 	c.Metrics.ObserveConditions(nil) // The first snapshot may take longer than the alert for a missing command waits.
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -140,7 +139,8 @@ func Run(ctx context.Context, c Config) error {
 
 // RunOnce takes one snapshot, and prunes. The log has the cause of a failure. The policy must not be continuous.
 func RunOnce(ctx context.Context, c Config) error {
-	r := newRunner(c, newLogger(c.Log, ""))
+	r := newRunner(c, newLogger(c.Log))
+	r.input.Settings.Names.Retrying = ""
 	defer r.cycles.ShutDown()
 	defer r.engine.Close()
 	r.isRequested.Store(true)
@@ -179,8 +179,9 @@ func (r *runner) runCycle(ctx context.Context) time.Duration {
 		return again
 	}
 	// The engine has no diagnosis for such errors as those of a failing disk.
-	text := "The backup has failed: " + conditions.Sentence(progress.Explain(limited, err)) + " " + engine.Retrying
-	r.report(&engine.Outcome{Problem: &engine.Problem{Reason: v1alpha1.ReasonStoreUnusable, Text: text}})
+	problem := engine.Problem{Reason: v1alpha1.ReasonStoreUnusable}.Because("The backup has failed", progress.Explain(limited, err),
+		r.input.Settings.Names.Retrying)
+	r.report(&engine.Outcome{Problem: &problem})
 	return engine.ProblemRetry
 }
 
