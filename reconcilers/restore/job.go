@@ -77,9 +77,13 @@ func (c *restoreCycle) stayPaused(ctx context.Context) error {
 		return err
 	}
 	c.out.copyMarker(c.marker)
+	const cause = "The restore is paused."
+	if !c.marker.Done { // The job's failure has its own remedy, which may be to give up, and ends with a command.
+		return c.out.pause(ctx, c.out.ExplainWith(cause, c.marker.Failure))
+	}
 	release := shell.Command("quorate", "operation", "release", "talosoperation/"+c.op.Name, "-n", c.op.Namespace)
 	resume := conditions.Run("Fix the cause, then resume the restore", release)
-	return c.out.pause(ctx, c.explainStop("The restore is paused.", c.marker.Failure, resume...))
+	return c.out.pause(ctx, c.explainStop(cause, c.marker.Failure, resume...))
 }
 
 // retry has the restore go on, as a person asked.

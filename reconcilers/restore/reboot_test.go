@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 // is has a machine's status have these conditions.
@@ -60,6 +61,7 @@ func TestMachineWantsAReboot(t *testing.T) {
 	if o.Status.Phase != v1alpha1.PhasePaused || !strings.HasPrefix(o.Status.FailureReason, overdue+waits) {
 		t.Errorf("%s: %q", o.Status.Phase, o.Status.FailureReason)
 	}
+	statusscreen.Check(t, statusscreen.OfTalos(o), "quorate operation release talosoperation/rewind", "2. To finish the restore")
 	w.release()
 	w.is("cp-2", well)
 	for range 3 {

@@ -113,19 +113,17 @@ func (w *world) remove(o client.Object) {
 func TestJobGivesUp(t *testing.T) {
 	w := newWorld(t)
 	w.look()
-	w.edit(func(m *restore.Marker) { m.Failure = "etcd was not recovered within 1h0m0s." })
+	const command = "quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/quay --node-endpoint 192.0.2.3"
+	const failure = "etcd was not recovered within 1h0m0s. Fix the cause, then resume the restore with: " + command
+	w.edit(func(m *restore.Marker) { m.Failure = failure })
 	w.jobs.state.Running = false
 	w.look()
 	o := w.op()
-	want := "The restore is paused. etcd was not recovered within 1h0m0s. " +
-		"(1) Fix the cause, then resume the restore (quorate operation release talosoperation/rewind -n default). " +
-		"(2) To finish the restore without Kubernetes, run: " +
-		"quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/quay --snapshot " + shot +
-		" --node-endpoint 192.0.2.1 --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3"
+	want := "The restore is paused. " + failure
 	if o.Status.Phase != v1alpha1.PhasePaused || o.Status.FailureReason != want {
 		t.Fatalf("%s: %q, want Paused: %q", o.Status.Phase, o.Status.FailureReason, want)
 	}
-	statusscreen.Check(t, statusscreen.OfTalos(o), "quorate operation release talosoperation/rewind", "2. To finish the restore")
+	statusscreen.Check(t, statusscreen.OfTalos(o), "quorate restore talos-offline")
 	starts := w.jobs.starts
 	w.look()
 	if w.jobs.starts != starts {
