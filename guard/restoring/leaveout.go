@@ -172,8 +172,8 @@ func WipeCommand(host string, volumes ...string) string {
 func WipeSteps(host string) []v1alpha1.ProblemStep {
 	return []v1alpha1.ProblemStep{
 		{Text: "Before such a wipe, list the node's volumes", Command: shell.Command("talosctl", "-n", host, "get", "volumestatus")},
-		{Text: "If ETCD is listed as a partition, wipe the node", Command: WipeCommand(host, "ETCD")},
-		{Text: "If ETCD is no partition, wipe the node", Command: WipeCommand(host)},
+		{Text: "Only if the earlier steps allow it, and ETCD is listed as a partition, wipe " + host, Command: WipeCommand(host, "ETCD")},
+		{Text: "Only if they allow it, and ETCD is no partition, wipe " + host, Command: WipeCommand(host)},
 	}
 }
 

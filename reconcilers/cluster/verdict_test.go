@@ -93,9 +93,9 @@ func TestVerdict(t *testing.T) {
 			"MemberUnhealthy", unhealthy + "cp-5 is still a learner. No other node can join while cp-5 is a learner. " + givesUp +
 				"and only then, a wipe of its node makes cp-5 join again. " +
 				"(2) Before such a wipe, list the node's volumes (talosctl -n cp-5.example.com get volumestatus). " +
-				"(3) If ETCD is listed as a partition, wipe the node " +
+				"(3) Only if the earlier steps allow it, and ETCD is listed as a partition, wipe cp-5.example.com " +
 				"(talosctl -n cp-5.example.com reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL,ETCD). " +
-				"(4) If ETCD is no partition, wipe the node: " +
+				"(4) Only if they allow it, and ETCD is no partition, wipe cp-5.example.com: " +
 				"talosctl -n cp-5.example.com reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL"},
 		{"a learner is dead, and its address responds", facts{members: append(voters(3), but(but(voter(5), learner), ill)), hosts: map[uint64]string{5: "192.0.2.5"}, approved: 3, count: 3},
 			"MemberUnhealthy", unhealthy + "cp-5 is unhealthy: it is not responding. No other node can join while cp-5 is a learner. " +

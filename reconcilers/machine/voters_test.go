@@ -73,8 +73,8 @@ func TestWrongVotersRemedyHasItsPrecautionsBeforeTheWipe(t *testing.T) {
 	rest := conditions.Describe(v1alpha1.Problem{Steps: wrongVotersRemedy("192.0.2.1")}) + "\n"
 	for _, want := range []string{
 		"(talosctl -n 192.0.2.1 etcd snapshot wrong-voters.snapshot)", "a majority of all etcd members", "the leader", "do not wipe",
-		"the cluster endpoint", "get volumestatus", "If ETCD is listed as a partition", wipe + "EPHEMERAL,ETCD)",
-		"If ETCD is no partition", wipe + "EPHEMERAL\n",
+		"the cluster endpoint", "get volumestatus", "allow it, and ETCD is listed as a partition", wipe + "EPHEMERAL,ETCD)",
+		"allow it, and ETCD is no partition", wipe + "EPHEMERAL\n",
 	} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
