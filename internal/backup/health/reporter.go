@@ -56,8 +56,7 @@ func (r Reporter) Report(out *engine.Outcome, reportSource func(*backup.Catalog)
 	}
 	s.reportMerges()
 	s.setReady()
-	r.DescribeRecording()
-	s.judgeRecording(r.Engine.Recorder() != nil)
+	s.judgeRecording(r.DescribeRecording(), r.Engine.Recorder() != nil)
 	s.setProgress()
 	s.reportAlterations()
 	s.warnOfLowSpace()
@@ -72,21 +71,23 @@ func (r Reporter) Report(out *engine.Outcome, reportSource func(*backup.Catalog)
 	s.warnOfAltered(before)
 }
 
-// DescribeRecording sets status.continuous, the condition Recording and the metric of the lag.
-func (r Reporter) DescribeRecording() {
+// DescribeRecording sets status.continuous, the condition Recording and the metric of the lag. It returns the parts of the
+// condition's message, which are empty if it has not set the condition.
+func (r Reporter) DescribeRecording() v1alpha1.Problem {
 	if r.Policy.Continuous == nil {
 		r.RemoveConditions(v1alpha1.ConditionRecording)
 		r.Metrics.ForgetRecording()
 	}
 	health, ok := r.Engine.DescribeRecording(r.Status, r.Policy, r.Clock.Now())
 	if !ok {
-		return
+		return v1alpha1.Problem{}
 	}
 	r.SetCondition(v1alpha1.ConditionRecording, health.Reason == v1alpha1.ReasonRecording, health.Reason, r.Explain(health.Described()))
 	if engine.IsIdle(health.Reason) {
 		r.Metrics.ForgetRecording()
-		return
+		return health.Described()
 	}
 	behindSince := cmp.Or(r.Status.Continuous.RecordedUntil, &r.Condition(v1alpha1.ConditionRecording).LastTransitionTime)
 	r.Metrics.observeRecording(r.Policy.Interval(), max(0, r.Clock.Since(behindSince.Time)))
+	return health.Described()
 }

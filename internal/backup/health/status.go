@@ -148,7 +148,7 @@ func (c *summary) recordReady(was *metav1.Condition) {
 }
 
 // judgeRecording makes Ready False while the recording fails, because the spec asks for it.
-func (c *summary) judgeRecording(hasRecorder bool) {
+func (c *summary) judgeRecording(p v1alpha1.Problem, hasRecorder bool) {
 	is := c.Condition(v1alpha1.ConditionRecording)
 	if is == nil || is.Status == metav1.ConditionTrue || engine.IsIdle(is.Reason) || is.Reason == engine.ReasonStarting {
 		return
@@ -160,9 +160,7 @@ func (c *summary) judgeRecording(hasRecorder bool) {
 		c.out.AgainWithin(time.Minute) // No recorder reports the end of the problem.
 	}
 	if c.Condition(v1alpha1.ConditionReady).Status == metav1.ConditionTrue {
-		recording, _ := c.Engine.DescribeRecording(c.Status, c.Policy, c.Clock.Now())
-		p := recording.Described()
-		p.Cause = "Snapshots work, but the continuous backup does not. " + p.Cause
+		p.Cause = "Snapshots work, but the continuous backup does not. " + cmp.Or(p.Cause, is.Message)
 		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNotRecording, c.Explain(p))
 	}
 }
