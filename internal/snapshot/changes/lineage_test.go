@@ -154,3 +154,22 @@ func TestLatestStateWithLineages(t *testing.T) {
 		})
 	}
 }
+
+// A snapshot is placed by the clock if the segments cannot be listed, and that clock may have been ahead.
+func TestSnapshotBeforeTheBaseDoesNotEndAChain(t *testing.T) {
+	w := newWorld(t)
+	w.describe(5, func(m *snapshot.Meta) {
+		m.Lineage = &snapshot.Lineage{Sequence: 1, Start: snapshot.Start{Sequence: 1}, Recorded: at(1000)}
+	})
+	w.begin(10)
+	w.record(11)
+	w.describeWithLineage(11, 11)
+	w.record(20)
+	if tail, _ := w.index().Newest(w.source); tail.IsReplaced {
+		t.Error("a snapshot from before the base has ended the chain")
+	}
+	w.describeWithLineage(21, 15)
+	if tail, _ := w.index().Newest(w.source); !tail.IsReplaced {
+		t.Error("a later snapshot with a lower revision has not ended the chain")
+	}
+}

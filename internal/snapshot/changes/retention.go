@@ -78,17 +78,16 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 	before := maps.Clone(r.expiredBefore)
 	end := slices.MaxFunc(slices.Collect(maps.Values(before)), time.Time.Compare)
 	spared := map[timeline.ID]bool{}
-	var pending []string
-	deletePending := func() error {
-		for _, name := range slices.Backward(pending) {
+	deleteBackward := func(names ...string) error {
+		for _, name := range slices.Backward(names) {
 			if err := a.Store.Delete(ctx, name); err != nil {
 				return err
 			}
 			deleted++
 		}
-		pending = pending[:0]
 		return nil
 	}
+	pending := map[*timeline.Chain][]string{}
 	err := a.eachSegment(ctx, func(object store.Info, s Segment, invalid error) error {
 		isValid := invalid == nil
 		switch {
@@ -101,16 +100,18 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 		case slices.ContainsFunc(r.unmerged, func(p Parts) bool { return p.Needs(s.Name) }):
 			delete(before, s.source.UID)
 		case slices.ContainsFunc(r.baseless, s.isIn):
-			pending = append(pending, s.Name)
+			chain := r.baseless[slices.IndexFunc(r.baseless, s.isIn)]
+			names := append(pending[chain], s.Name)
+			if s.Until.Equal(chain.Until) { // A chain of which anything is kept never gets here.
+				delete(pending, chain)
+				return deleteBackward(names...)
+			}
+			pending[chain] = names
 		default:
-			pending = slices.Insert(pending, 0, s.Name) // The older segments are deleted first.
-			return deletePending()
+			return deleteBackward(s.Name)
 		}
 		return nil
 	})
-	if err == nil {
-		err = deletePending()
-	}
 	return deleted, err
 }
 

@@ -165,19 +165,34 @@ func (s *limitedDeletions) Delete(ctx context.Context, name string) error {
 	return s.Store.Delete(ctx, name)
 }
 
-// Another cluster with the same ID passes the revision of an earlier snapshot, and is replaced before it has a snapshot of its own.
+// recordWithoutBase has another cluster with the same ID pass the revision of an earlier snapshot. That cluster is replaced before it
+// has a snapshot of its own.
+func recordWithoutBase(t *testing.T) *world {
+	w := newWorld(t)
+	w.source.EtcdUID, w.Owner.TalosClusterID = "", "mill"
+	w.describeWithLineage(5, 20)
+	w.begin(10)
+	w.record(20, 30, 40)
+	w.begin(50)
+	w.record(51)
+	w.describeWithLineage(51, 51)
+	w.record(60)
+	return w
+}
+
+func TestChainWithoutBaseIsSparedAsAWhole(t *testing.T) {
+	w := recordWithoutBase(t)
+	r := w.index().Retain(at(45))
+	r.IsSpared = func(s Segment, _ time.Time) bool { return s.Last == 30 }
+	if expired := w.expire(r); len(expired) > 0 {
+		t.Errorf("expired %v", expired)
+	}
+}
+
 func TestInterruptedExpiryGivesNoChainABase(t *testing.T) {
 	const segments = 3
 	for deletions := range segments + 1 {
-		w := newWorld(t)
-		w.source.EtcdUID, w.Owner.TalosClusterID = "", "mill"
-		w.describeWithLineage(5, 20)
-		w.begin(10)
-		w.record(20, 30, 40)
-		w.begin(50)
-		w.record(51)
-		w.describeWithLineage(51, 51)
-		w.record(60)
+		w := recordWithoutBase(t)
 		failing := w.Archive
 		failing.Store = &limitedDeletions{w.Store, deletions}
 		deleted, err := failing.Expire(t.Context(), w.index().Retain(at(45)))

@@ -56,7 +56,11 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 // snapshotsSince returns Bases.Ahead and Bases.IsReplaced. It includes the snapshots of other timelines, because a chain that
 // continues could become part of those.
 func (x *Index) snapshotsSince(n *node) (ahead []SignedRevision, isReplaced bool) {
-	for _, s := range x.snapshots {
+	since := x.snapshots
+	if bases := n.root.snapshots; len(bases) > 0 { // An older snapshot may have been placed by a wrong clock.
+		since = since[slices.Index(since, bases[0]):]
+	}
+	for _, s := range since {
 		switch {
 		case !s.eligible || s.source != n.source || s.Lineage == nil || s.WithoutQuorum():
 		case s.revision < n.Last || isAcrossRestore(s.revision, n.Last):

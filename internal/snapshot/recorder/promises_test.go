@@ -248,6 +248,7 @@ func TestDenialMeansThatAuthenticationWasEnabled(t *testing.T) {
 func TestIdleChainIsComparedWithItsBase(t *testing.T) {
 	for name, c := range map[string]struct {
 		isSigned, hasUniqueID bool
+		hasOlderSnapshot      bool
 		values                []string
 		want                  string
 		gap                   error
@@ -256,6 +257,7 @@ func TestIdleChainIsComparedWithItsBase(t *testing.T) {
 		"another cluster":              {isSigned: true, values: []string{"other", "v"}, want: "3-3", gap: errDiverged},
 		"another, idle cluster":        {isSigned: true, values: []string{"other"}, want: "2-2", gap: errDiverged},
 		"a base without events":        {values: []string{"first", "v"}, want: "3-3", gap: errUnproved},
+		"an older, signed snapshot":    {hasUniqueID: true, hasOlderSnapshot: true, values: []string{"first"}, want: "2-2"},
 		"the first state of a cluster": {hasUniqueID: true, values: []string{"first", "v"}, want: "2-3 late"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -265,6 +267,9 @@ func TestIdleChainIsComparedWithItsBase(t *testing.T) {
 				w.start()
 				must(w.t, w.Flush(w.t.Context()))
 				w.config.TailBases.Base, w.config.HasUniqueID = w.signedSnapshot(2, "first"), c.hasUniqueID
+				if c.hasOlderSnapshot {
+					w.config.TailBases.Ahead = []changes.SignedRevision{{Revision: 2, Events: w.config.TailBases.Base.Lineage.Events}}
+				}
 				if !c.isSigned {
 					w.config.TailBases.Base.Lineage.Events = ""
 				}
@@ -273,6 +278,11 @@ func TestIdleChainIsComparedWithItsBase(t *testing.T) {
 					w.values = c.values
 				})
 				w.has("1-1, 1-2, 2-2, "+c.want, c.gap)
+				if c.hasOlderSnapshot {
+					w.put(1, "v")
+					w.pass(interval)
+					w.has("1-1, 1-2, 2-2, 2-2, 2-3", nil)
+				}
 			})
 		})
 	}

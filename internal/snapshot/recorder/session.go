@@ -180,7 +180,7 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 		if isProvable := s.expectBaseEvents(); !isProvable && !isNewChain && !beginsAtBase {
 			return 0, errUnproved
 		}
-		if revision == s.end.Revision && s.signed == "" {
+		if revision == s.end.Revision && s.signed == "" && len(s.ahead) == 0 {
 			return revision + 1, nil
 		}
 	}
