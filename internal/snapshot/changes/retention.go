@@ -101,12 +101,11 @@ func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error)
 			delete(before, s.source.UID)
 		case slices.ContainsFunc(r.baseless, s.isIn):
 			chain := r.baseless[slices.IndexFunc(r.baseless, s.isIn)]
-			names := append(pending[chain], s.Name)
-			if s.Until.Equal(chain.Until) { // A chain of which anything is kept never gets here.
+			pending[chain] = append(pending[chain], s.Name)
+			if names := pending[chain]; s.Until.Equal(chain.Until) { // A chain of which anything is kept never gets here.
 				delete(pending, chain)
 				return deleteBackward(names...)
 			}
-			pending[chain] = names
 		default:
 			return deleteBackward(s.Name)
 		}
