@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/closedport"
 )
 
 // reconcileWithS3 reconciles a backup once with the real S3 client, and returns the log.
@@ -32,10 +33,9 @@ func reconcileWithS3(t *testing.T, endpoint string) (*world, string) {
 }
 
 func TestUnreachableStoreIsDiagnosed(t *testing.T) {
-	closed := httptest.NewServer(http.NotFoundHandler())
-	closed.Close()
-	w, log := reconcileWithS3(t, closed.URL)
-	want := "Cannot reach bucket backups at " + closed.URL + ": the connection was refused, or closed without a valid response; " +
+	closed := "http://" + closedport.Address(t)
+	w, log := reconcileWithS3(t, closed)
+	want := "Cannot reach bucket backups at " + closed + ": the connection was refused, or closed without a valid response; " +
 		"check that the store is running and that spec.objectStore.endpoint has the right scheme and port. Quorate retries automatically."
 	w.is("Ready", metav1.ConditionFalse, v1alpha1.ReasonStoreUnreachable, want)
 	w.is("Reconciling", metav1.ConditionTrue, v1alpha1.ReasonStoreUnreachable, want)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
+
+	"github.com/quorate/quorate/internal/testing/closedport"
 )
 
 // startConsole serves a console for an API server, and returns a client for its first page.
@@ -67,9 +69,7 @@ func wantOutagePage(t *testing.T, c consoleClient, cause string) {
 }
 
 func TestStartsWhileTheAPIServerRefusesConnections(t *testing.T) {
-	api := httptest.NewServer(http.NotFoundHandler())
-	api.Close()
-	c := startConsole(t, api.URL)
+	c := startConsole(t, "http://"+closedport.Address(t))
 	wantOutagePage(t, c, "refused")
 }
 
