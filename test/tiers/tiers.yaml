@@ -267,7 +267,7 @@ targets:
   - {make: test-parity, minutes: 10}
   - {make: test-fuzz, minutes: 12} # most of it compiles with instrumentation
   - {make: test-disk-sets, minutes: 5}
-  - {make: test-histories, minutes: 12}
+  - {make: test-histories, minutes: 15}
   - {make: test-race-backup, minutes: 20} # most of it compiles with instrumentation
   - {make: demo, minutes: 2}
   - {make: demo-talos, minutes: 2}
