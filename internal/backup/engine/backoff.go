@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -88,10 +87,8 @@ func (o *Outcome) afterDeletion(was failedDeletions, err error) failedDeletions 
 		problem = Problem{Reason: v1alpha1.ReasonStoreUnusable}.Because("Snapshots are taken, but old ones cannot be deleted", err,
 			o.names.Retrying)
 	case errors.Is(err, store.ErrDenied), errors.Is(err, store.ErrRefused):
-		parts := problem.Described()
-		parts.Steps = append(parts.Steps, conditions.Do("If the bucket is meant to refuse deletions, give it a lifecycle rule, "+
-			"and set "+o.names.LifecycleDays+" to the rule's age")...)
-		problem = problem.With(parts)
+		problem = problem.withStep("If the bucket is meant to refuse deletions, give it a lifecycle rule, " +
+			"and set " + o.names.LifecycleDays + " to the rule's age")
 	}
 	failures := was.backoff.After(o.env.Clock.Now(), false)
 	o.AgainWithin(failures.Until().Sub(o.env.Clock.Now()))

@@ -49,6 +49,13 @@ func (p Problem) Because(cause string, err error, remedy ...string) Problem {
 	return p.With(v1alpha1.Problem{Cause: cause, Detail: detail, Steps: conditions.Do(conditions.Sentences(remedy...))})
 }
 
+// withStep returns the problem with a further step that has no command.
+func (p Problem) withStep(text string) Problem {
+	parts := p.Described()
+	parts.Steps = append(parts.Steps, conditions.Do(text)...)
+	return p.With(parts)
+}
+
 // Described returns the parts. A problem without parts is its own cause.
 func (p Problem) Described() v1alpha1.Problem {
 	if p.Parts == nil {

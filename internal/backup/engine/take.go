@@ -222,10 +222,7 @@ func (c *taker) saveResult(ctx context.Context, meta snapshot.Meta) error {
 func (c *taker) failSnapshot(err error) error {
 	if problem, ok := c.out.diagnose(err); ok {
 		if c.contents.catalog.AwaitsSnapshot && IsStoreFailure(err) {
-			parts := problem.Described()
-			parts.Steps = append(parts.Steps,
-				conditions.Do("Nothing is pruned until a snapshot succeeds, so raise the quota of a bucket that is full")...)
-			problem = problem.With(parts)
+			problem = problem.withStep("Nothing is pruned until a snapshot succeeds, so raise the quota of a bucket that is full")
 		}
 		return c.out.stop(problem)
 	}
