@@ -328,3 +328,6 @@ const RevisionBump = 1_000_000_000
 // IsRestoredSince reports whether a restore lies between two revisions of a cluster. The bump may count from a
 // revision before the earlier one.
 func IsRestoredSince(earlier, later int64) bool { return later-earlier > RevisionBump/2 }
+
+// IsAcrossRestore is IsRestoredSince for revisions in any order. A Talos cluster can keep its ID through a restore.
+func IsAcrossRestore(a, b int64) bool { return IsRestoredSince(min(a, b), max(a, b)) }

@@ -80,7 +80,7 @@ func (a Archive) eachNote(ctx context.Context, use func(name string, source time
 
 // outdates reports whether a note is about a change after a snapshot of its source.
 func (n AccessNote) outdates(m *snapshot.Meta) bool {
-	return m.Access().Before(n.Access) && !isAcrossRestore(m.Revision, n.Revision)
+	return m.Access().Before(n.Access) && !snapshot.IsAcrossRestore(m.Revision, n.Revision)
 }
 
 // ExpireAccessNotes deletes the notes that outdate none of these snapshots, which must be all of the owner's.

@@ -12,15 +12,12 @@ import (
 	"github.com/quorate/quorate/internal/snapshot/timeline"
 )
 
-// isAcrossRestore reports whether a restore lies between two revisions. A Talos cluster can keep its ID through one.
-func isAcrossRestore(a, b int64) bool { return snapshot.IsRestoredSince(min(a, b), max(a, b)) }
-
 // snapshotsAround returns the snapshots of a point's source up to the point and after it, each with the nearest first.
 func (x *Index) snapshotsAround(p Point) (earlier, later []*candidate) {
 	source := timeline.SourceOf(&p.Base)
 	for _, s := range x.snapshots {
 		switch {
-		case !s.eligible, s.source != source, isAcrossRestore(s.revision, p.Revision):
+		case !s.eligible, s.source != source, snapshot.IsAcrossRestore(s.revision, p.Revision):
 		case s.revision > p.Revision, s.revision == p.Revision && s.Time.After(p.Time):
 			later = append(later, s)
 		default:

@@ -250,7 +250,7 @@ func (x *Index) Problems() []Problem {
 	for _, n := range x.nodes {
 		// Retention deletes the oldest segments first, so it leaves none before a hole, except those of a timeline that it spares.
 		p := before[n.source]
-		isOneTimeline := p != nil && !isAcrossRestore(p.Last, n.After) && !p.chain.Timeline.IsSiblingOf(n.chain.Timeline)
+		isOneTimeline := p != nil && !snapshot.IsAcrossRestore(p.Last, n.After) && !p.chain.Timeline.IsSiblingOf(n.chain.Timeline)
 		if n.parent == nil && !n.BeginsChain() && isOneTimeline && !p.Until.After(n.From) {
 			all = append(all, Problem{n.From, fmt.Sprintf("a segment is missing between %s (revision %d) and %s (revision %d)", stamp(p.Until), p.Last, stamp(n.From), n.After)})
 		}

@@ -132,7 +132,7 @@ func (x *Index) segmentsBetween(p Point, earlier, later []*candidate) []Segment 
 	for _, n := range x.nodes {
 		isOutside := len(earlier) > 0 && n.Last < earlier[0].revision || len(later) > 0 && n.After > later[0].revision
 		switch {
-		case isOutside, n.source != source, isAcrossRestore(n.Last, p.Revision):
+		case isOutside, n.source != source, snapshot.IsAcrossRestore(n.Last, p.Revision):
 		case n.After >= p.Revision:
 			after = append(after, n)
 		case isRewind:

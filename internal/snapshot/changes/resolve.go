@@ -44,7 +44,7 @@ func (f search) accepts(s *candidate) bool { return f.named == nil && s.eligible
 
 // acceptsState keeps a named base to its own timeline. A restored Talos cluster can have the same source.
 func (f search) acceptsState(id timeline.Source, revision int64) bool {
-	return f.named == nil || f.named.source == id && !isAcrossRestore(f.named.revision, revision)
+	return f.named == nil || f.named.source == id && !snapshot.IsAcrossRestore(f.named.revision, revision)
 }
 
 func (f search) acceptsTimeline(t *timeline.Timeline) bool {

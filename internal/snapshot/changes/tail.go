@@ -63,7 +63,7 @@ func (x *Index) snapshotsSince(n *node) (ahead []SignedRevision, isReplaced bool
 	for _, s := range since {
 		switch {
 		case !s.eligible || s.source != n.source || s.Lineage == nil || s.WithoutQuorum():
-		case s.revision < n.Last || isAcrossRestore(s.revision, n.Last):
+		case s.revision < n.Last || snapshot.IsAcrossRestore(s.revision, n.Last):
 			isReplaced = isReplaced || !n.reached.After(s.Lineage.Recorded)
 		case s.Lineage.Events != "" && n.chain.HasBase(s.Meta):
 			ahead = append(ahead, SignedRevision{s.revision, s.Lineage.Events})

@@ -215,7 +215,7 @@ func (r *Recorder) SetBases(of changes.Tail) {
 	defer r.mu.Unlock()
 	awaitsTail := r.continuesTail && !r.tailUsed
 	// The copy of a Talos cluster has the same source, but other revisions.
-	isOwn := r.end.Revision != 0 && !snapshot.IsRestoredSince(min(of.Last, r.end.Revision), max(of.Last, r.end.Revision))
+	isOwn := r.end.Revision != 0 && !snapshot.IsAcrossRestore(of.Last, r.end.Revision)
 	if isCurrentChain := awaitsTail || isOwn && (r.continuesTail || of.Until.After(r.notBefore)); !isCurrentChain {
 		return
 	}

@@ -214,7 +214,7 @@ func (p *Preference) Current() *Timeline { return p.current[0] }
 func (p *Preference) MayBeCurrent(t *Timeline) bool {
 	return slices.ContainsFunc(p.current, func(current *Timeline) bool {
 		// Writes alone can take a cluster into the next range of revisions.
-		hasGrown := t.Source == current.Source && !snapshot.IsRestoredSince(min(t.last, current.first), max(t.last, current.first))
+		hasGrown := t.Source == current.Source && !snapshot.IsAcrossRestore(t.last, current.first)
 		return hasGrown || t.sharesClusterWith(current)
 	})
 }
