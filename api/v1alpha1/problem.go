@@ -3,8 +3,8 @@ package v1alpha1
 // Problem has the parts of a message, so that a program can present them
 // without parsing the message.
 type Problem struct {
-	// message is the message of the conditions, and the description of the
-	// entries of lastErrors, that report this problem. It joins the other fields.
+	// message is the text with which the conditions and the rest of the status
+	// report this problem. It joins the other fields.
 	// +required
 	// +kubebuilder:validation:MaxLength=4096
 	Message string `json:"message"`

@@ -2214,8 +2214,9 @@ spec:
                 x-kubernetes-list-type: atomic
               problems:
                 description: |-
-                  problems has the cause, the risk and the steps of messages in conditions and
-                  lastErrors, at most 16. A message without an entry is complete in itself.
+                  problems has the cause, the risk and the steps of messages in conditions,
+                  lastErrors and lastOperation, at most 16. A message without an entry is
+                  complete in itself.
                 items:
                   description: |-
                     Problem has the parts of a message, so that a program can present them
@@ -2233,8 +2234,8 @@ spec:
                       type: string
                     message:
                       description: |-
-                        message is the message of the conditions, and the description of the
-                        entries of lastErrors, that report this problem. It joins the other fields.
+                        message is the text with which the conditions and the rest of the status
+                        report this problem. It joins the other fields.
                       maxLength: 4096
                       type: string
                     risk:

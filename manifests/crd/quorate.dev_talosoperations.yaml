@@ -403,8 +403,8 @@ spec:
                       type: string
                     message:
                       description: |-
-                        message is the message of the conditions, and the description of the
-                        entries of lastErrors, that report this problem. It joins the other fields.
+                        message is the text with which the conditions and the rest of the status
+                        report this problem. It joins the other fields.
                       maxLength: 4096
                       type: string
                     risk:

@@ -68,25 +68,32 @@ func (c *etcdSubject) VersionMembers(ctx context.Context, ids []string, meta *sn
 // report sets VersionsSaved during a dispute, and until the loss of a version is acknowledged.
 func (c *etcdSubject) report(f frame, catalog *backup.Catalog) {
 	var descriptions []string
+	var steps []v1alpha1.ProblemStep
 	repair := cmp.Or(c.etcd, &v1alpha1.Etcd{}).Status.Repair
 	if since, isDoubtful := doubtfulSince(repair); isDoubtful {
 		for _, dispute := range catalog.DisputesFrom(since) {
 			saved := catalog.SavedVersions(dispute)
-			text := describeVersions(c.object, dispute, saved)
+			text, diffs := describeVersions(c.object, dispute, saved), diffSteps(c.object, saved)
 			if dispute.Unix() == repair.DisputedSince.Unix() { // Only these snapshots match the commands that choose the data.
-				descriptions = slices.Insert(descriptions, 0, text)
+				descriptions, steps = slices.Insert(descriptions, 0, text), append(diffs, steps...)
 				continue
 			}
 			// No other version of that time can be saved any more, but the newest snapshot may have it.
 			if newest := catalog.Listed()[0]; len(saved) == 1 && newest.Name != saved[0].Name {
-				text += " " + describeDiff(c.object, saved[0].Meta, newest.Meta)
+				diffs = diffSteps(c.object, []backup.Entry{saved[0], newest})
+			}
+			for _, diff := range diffs {
+				diff.Text += ", for the disagreement at " + conditions.Time(dispute)
+				steps = append(steps, diff)
 			}
 			descriptions = append(descriptions,
 				"These snapshots are from the disagreement at "+conditions.Time(dispute)+", and their members may have other data now: "+text)
 		}
 	}
 	if len(descriptions) > 0 {
-		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, strings.Join(descriptions, " "))
+		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, f.Explain(v1alpha1.Problem{
+			Cause: "The members' versions of the data are saved in snapshots.", Detail: strings.Join(descriptions, " "), Steps: steps,
+		}))
 	} else {
 		f.RemoveConditions(v1alpha1.ConditionVersionsSaved)
 	}
@@ -121,19 +128,25 @@ func describeVersions(b *v1alpha1.EtcdBackup, dispute time.Time, saved []backup.
 		slices.Sort(names)
 		sentences = append(sentences, fmt.Sprintf("Snapshot %s of EtcdBackup %s has the data of %s.", e.Name, b.Name, strings.Join(names, " and ")))
 	}
-	for _, other := range saved[1:] {
-		sentences = append(sentences, describeDiff(b, saved[0].Meta, other.Meta))
-	}
 	return strings.Join(sentences, " ")
 }
 
-// describeDiff compares at the last revision that both snapshots have, so that the writes between them do not count.
-func describeDiff(b *v1alpha1.EtcdBackup, from, to snapshot.Meta) string {
+// diffSteps compares the first snapshot with each of the others.
+func diffSteps(b *v1alpha1.EtcdBackup, saved []backup.Entry) (steps []v1alpha1.ProblemStep) {
+	for _, other := range saved[1:] {
+		steps = append(steps, diffStep(b, saved[0].Meta, other.Meta))
+	}
+	return steps
+}
+
+// diffStep compares at the last revision that both snapshots have, so that the writes between them do not count.
+func diffStep(b *v1alpha1.EtcdBackup, from, to snapshot.Meta) v1alpha1.ProblemStep {
 	args := []string{"quorate", "backup", "diff", b.Name, "--snapshot", from.Name, "--to-snapshot", to.Name, "-n", b.Namespace}
 	common := min(from.Revision, to.Revision)
 	if common < max(from.OldestRevision, to.OldestRevision) {
-		return fmt.Sprintf("To list the keys that differ or were written between the snapshots, run %q.", shell.Command(args...))
+		return v1alpha1.ProblemStep{Text: "List the keys that differ or were written between the snapshots", Command: shell.Command(args...)}
 	}
 	revision := strconv.FormatInt(common, 10)
-	return fmt.Sprintf("To list the keys that differ, run %q.", shell.Command(append(args, "--revision", revision, "--to-revision", revision)...))
+	args = append(args, "--revision", revision, "--to-revision", revision)
+	return v1alpha1.ProblemStep{Text: "List the keys that differ", Command: shell.Command(args...)}
 }

@@ -69,26 +69,32 @@ func (w *disputeWorld) wantSnapshotsOf(members ...string) {
 	}
 }
 
-func (w *disputeWorld) versionsSaved() string {
-	if saved := meta.FindStatusCondition(w.get().Status.Conditions, v1alpha1.ConditionVersionsSaved); saved != nil {
-		return saved.Message
+// savedProblem returns the parts of the condition VersionsSaved.
+func (w *disputeWorld) savedProblem() v1alpha1.Problem {
+	status := w.get().Status
+	if saved := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionVersionsSaved); saved != nil {
+		return conditions.FindProblem(status.Problems, saved.Message)
 	}
-	return ""
+	return v1alpha1.Problem{}
 }
 
-// asEarlier returns how a message about the current dispute must read once that dispute has ended.
-func (w *disputeWorld) asEarlier(message string) string {
-	since := conditions.Time(w.etcd.Status.Repair.DisputedSince.Time)
-	return "These snapshots are from the disagreement at " + since + ", and their members may have other data now: " + message
+func (w *disputeWorld) versionsSaved() string { return w.savedProblem().Message }
+
+// asEarlier returns how the parts of the current dispute must read once that dispute has ended.
+func (w *disputeWorld) asEarlier() (detail string, step v1alpha1.ProblemStep) {
+	p, since := w.savedProblem(), conditions.Time(w.etcd.Status.Repair.DisputedSince.Time)
+	p.Steps[0].Text += ", for the disagreement at " + since
+	return "These snapshots are from the disagreement at " + since + ", and their members may have other data now: " + p.Detail, p.Steps[0]
 }
 
 func TestEachVersionIsSavedOncePerDispute(t *testing.T) {
 	duringDispute(t, func(w *disputeWorld) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
 		listed := w.get().Status.Snapshots
-		want := fmt.Sprintf(`Snapshot %[1]s of EtcdBackup nightly has the data of cp-1. Snapshot %[2]s of EtcdBackup nightly has the data of cp-2. `+
-			`To list the keys that differ, run "quorate backup diff nightly --snapshot %[1]s --to-snapshot %[2]s `+
-			`-n default --revision 101 --to-revision 101".`, listed[1].Name, listed[0].Name)
+		want := fmt.Sprintf("The members' versions of the data are saved in snapshots. "+
+			"Snapshot %[1]s of EtcdBackup nightly has the data of cp-1. Snapshot %[2]s of EtcdBackup nightly has the data of cp-2. "+
+			"List the keys that differ: quorate backup diff nightly --snapshot %[1]s --to-snapshot %[2]s "+
+			"-n default --revision 101 --to-revision 101", listed[1].Name, listed[0].Name)
 		if got := w.versionsSaved(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -124,12 +130,12 @@ func TestNewestSnapshotFollowsTheDispute(t *testing.T) {
 func TestVersionsOutlastAnOverwrite(t *testing.T) {
 	duringDispute(t, func(w *disputeWorld) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
-		during := w.asEarlier(w.versionsSaved())
+		during, diff := w.asEarlier()
 		w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: w.etcd.Status.Repair.DisputedSince}
 		w.wantSnapshotsOf("cp-1", "cp-2") // The data that is left must not become the default snapshot at once.
 		w.write(24 * time.Hour)
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
-		if got := w.versionsSaved(); got != during || len(w.get().Status.Snapshots) != 4 {
+		if got := w.savedProblem(); got.Detail != during || got.Steps[0] != diff || len(w.get().Status.Snapshots) != 4 {
 			t.Errorf("the condition says %q, and the snapshots are %+v", got, w.get().Status.Snapshots)
 		}
 		w.etcd.Status.Repair = v1alpha1.RepairStatus{}
@@ -143,7 +149,7 @@ func TestVersionsOutlastAnOverwrite(t *testing.T) {
 func TestRenewedDisputeNamesTheLostVersion(t *testing.T) {
 	duringDispute(t, func(w *disputeWorld) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
-		earlier, since := w.versionsSaved(), w.etcd.Status.Repair.DisputedSince
+		earlier, since := w.savedProblem().Detail, w.etcd.Status.Repair.DisputedSince
 		w.beginDispute()
 		w.etcd.Status.Repair.OverwrittenDispute = since
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2")
@@ -158,16 +164,16 @@ func TestRenewedDisputeNamesTheLostVersion(t *testing.T) {
 func TestGradualOverwriteNamesTheFirstSnapshots(t *testing.T) {
 	duringDispute(t, func(w *disputeWorld) {
 		w.wantSnapshotsOf("cp-1", "cp-2")
-		first := w.asEarlier(w.versionsSaved())
+		first, diff := w.asEarlier()
 		w.renewDispute()
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2")
-		if got := w.versionsSaved(); !strings.HasPrefix(got, "Snapshot ") || !strings.HasSuffix(got, first) {
+		if got := w.savedProblem(); !strings.HasPrefix(got.Detail, "Snapshot ") || !strings.HasSuffix(got.Detail, first) || got.Steps[1] != diff {
 			t.Errorf("got %q in the renewed dispute, want the current versions and then %q", got, first)
 		}
 		w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: w.etcd.Status.Repair.DisputedSince}
 		w.write(24 * time.Hour)
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2", "cp-1+cp-2")
-		if got := w.versionsSaved(); !strings.HasPrefix(got, first) {
+		if got := w.savedProblem(); !strings.HasPrefix(got.Detail, first) || got.Steps[0] != diff {
 			t.Errorf("got %q after the overwrite, want it to begin with %q", got, first)
 		}
 		w.beginDispute()
@@ -183,7 +189,8 @@ func TestSecondOverwriteNamesTheSnapshotsOfTheFirst(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			duringDispute(t, func(w *disputeWorld) {
 				w.wantSnapshotsOf("cp-1", "cp-2")
-				first, start := w.asEarlier(w.versionsSaved()), w.etcd.Status.Repair.DisputeStart
+				first, diff := w.asEarlier()
+				start := w.etcd.Status.Repair.DisputeStart
 				w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: start}
 				w.write(24 * time.Hour)
 				w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
@@ -195,7 +202,7 @@ func TestSecondOverwriteNamesTheSnapshotsOfTheFirst(t *testing.T) {
 					w.etcd.Status.Repair.FirstOverwrittenDispute = start
 				}
 				w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2", "cp-1", "cp-2")
-				if got := w.versionsSaved(); !strings.HasPrefix(got, first) || strings.Count(got, "quorate backup diff") != 2 {
+				if got := w.savedProblem(); !strings.HasPrefix(got.Detail, first) || len(got.Steps) != 2 || got.Steps[0] != diff {
 					t.Errorf("got %q, want %q and then the second dispute", got, first)
 				}
 			})
@@ -231,9 +238,11 @@ func TestOnlySavedVersionIsComparedWithTheNewestSnapshot(t *testing.T) {
 
 func TestDiffWithoutACommonRevision(t *testing.T) {
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}
-	got := describeDiff(b, snapshot.Meta{Name: "a", OldestRevision: 1, Revision: 10}, snapshot.Meta{Name: "b", OldestRevision: 11, Revision: 20})
-	want := `To list the keys that differ or were written between the snapshots, ` +
-		`run "quorate backup diff hourly --snapshot a --to-snapshot b -n shop".`
+	got := diffStep(b, snapshot.Meta{Name: "a", OldestRevision: 1, Revision: 10}, snapshot.Meta{Name: "b", OldestRevision: 11, Revision: 20})
+	want := v1alpha1.ProblemStep{
+		Text:    "List the keys that differ or were written between the snapshots",
+		Command: "quorate backup diff hourly --snapshot a --to-snapshot b -n shop",
+	}
 	if got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -57,6 +57,8 @@ type Frame[T Object[T]] struct {
 	Pending []Event
 	// Problems are those that Explain has described.
 	Problems []v1alpha1.Problem
+	// OtherMessages, if it is set, returns the status's messages outside its conditions. status.problems has their parts too.
+	OtherMessages func() []string
 	// Parent, if it is set, gets a copy of each event.
 	Parent client.Object
 
@@ -222,20 +224,24 @@ func (f *Frame[T]) ExplainWith(cause, message string) string {
 	return lead + message
 }
 
+// Repeat is Explain for a message that another object reports with the given problems.
+func (f *Frame[T]) Repeat(problems []v1alpha1.Problem, message string) string {
+	f.Problems = append(f.Problems, conditions.FindProblem(problems, message))
+	return message
+}
+
 // ListProblems sets status.problems, if the kind has that field. WriteStatus calls it. A condition may be that of an earlier reconcile.
 func (f *Frame[T]) ListProblems() {
 	field := status(f.object).FieldByName("Problems")
 	if !field.IsValid() || field.Type() != reflect.TypeOf(f.Problems) {
 		return
 	}
-	var failures []string
-	if s, ok := status(f.object).Addr().Interface().(*v1alpha1.EtcdStatus); ok {
-		for _, e := range s.LastErrors {
-			failures = append(failures, e.Description)
-		}
+	var others []string
+	if f.OtherMessages != nil {
+		others = f.OtherMessages()
 	}
 	listed := field.Addr().Interface().(*[]v1alpha1.Problem)
-	*listed = conditions.ListProblems(slices.Concat(f.Problems, *listed), *f.conditions(), failures...)
+	*listed = conditions.ListProblems(slices.Concat(f.Problems, *listed), *f.conditions(), others...)
 }
 
 // RemoveConditions removes conditions from the status.

@@ -45,12 +45,24 @@ func withWrongMajority(t *testing.T) (*life, *database) {
 // choose runs the command that the status gives for a member's data.
 func (l *life) choose(member string) {
 	l.t.Helper()
-	command := regexp.MustCompile(`of [-a-z0-9 ]*` + member + `[-a-z0-9 ]*, run "kubectl annotate --overwrite -n plant etcd/main (\S+)=(\S+)"`).FindStringSubmatch(edits.Says(l.etcd().Status))
-	if command == nil {
-		l.fatal("the status has no command for " + member)
+	l.annotateAsAdvised(`keep the data of .*` + member)
+}
+
+// annotateAsAdvised runs the command of the step whose text matches a pattern. That command must annotate the Etcd.
+func (l *life) annotateAsAdvised(pattern string) {
+	l.t.Helper()
+	for _, p := range l.etcd().Status.Problems {
+		for _, step := range p.Steps {
+			annotation, isAnnotation := strings.CutPrefix(step.Command, "kubectl annotate --overwrite -n plant etcd/main ")
+			if isAnnotation && regexp.MustCompile(pattern).MatchString(step.Text) {
+				key, value, _ := strings.Cut(annotation, "=")
+				l.etcd().Annotations = map[string]string{key: value}
+				put(l.apiStore, l.etcd())
+				return
+			}
+		}
 	}
-	l.etcd().Annotations = map[string]string{command[1]: command[2]}
-	put(l.apiStore, l.etcd())
+	l.fatal("the status has no command for " + pattern)
 }
 
 func (l *life) wantNoWrongData() {
@@ -93,7 +105,8 @@ func TestCopyDoesNotOutvoteTheGoodMember(t *testing.T) {
 			everybody, good := l.unchanged(0, 1, 2), l.unchanged(1)
 			l.passFor(3 * checkInterval)
 			everybody()
-			l.wantStatus("ERR_DATA_MISMATCH", "To keep the data of main-0 and main-2, run")
+			l.wantStatus("ERR_DATA_MISMATCH", "keep the data of main-0 and main-2 (kubectl")
+			checkProblems(t, l.etcd(), "kubectl annotate --overwrite", "Or keep the data of main-1")
 			l.choose("main-1")
 			l.passFor(2 * checkInterval)
 			good()
@@ -133,7 +146,7 @@ func TestScaleOutDoesNotOutvoteTheGoodMembers(t *testing.T) {
 	l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = new(int32(5)) })
 	l.passFor(3 * checkInterval)
 	good()
-	l.wantStatus("To keep the data of main-0 and main-3 and main-4, run")
+	l.wantStatus("keep the data of main-0 and main-3 and main-4 (kubectl")
 	l.bindVolumes()
 	l.choose("main-2")
 	l.passFor(3 * checkInterval)
@@ -186,7 +199,7 @@ func TestEarlierChoiceDecidesNoLaterDispute(t *testing.T) {
 	d.hashes["main-1"], d.hashes["main-2"] = 11, 22
 	l.passFor(3 * checkInterval)
 	check()
-	l.wantStatus("To keep the data of main-1, run")
+	l.wantStatus("keep the data of main-1 (kubectl")
 }
 
 func TestCorruptLeaderStepsDownWithoutAutoRepair(t *testing.T) {
@@ -301,5 +314,5 @@ func TestHashOfAnOlderCompactionGivesACopyNoVote(t *testing.T) {
 		l.passFor(4 * checkInterval)
 	}
 	good()
-	l.wantStatus("To keep the data of main-0 and main-2, run")
+	l.wantStatus("keep the data of main-0 and main-2 (kubectl")
 }

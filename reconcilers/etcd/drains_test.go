@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -104,8 +103,8 @@ func TestOverwriteIsReportedUntilItIsAcknowledged(t *testing.T) {
 			l.wantStatus("ERR_DATA_OVERWRITTEN")
 			l.wantNotTrue(v1alpha1.ConditionReady)
 
-			command := regexp.MustCompile(`To acknowledge this, run "kubectl annotate --overwrite -n plant etcd/main (\S+)=(\S+)"`).FindStringSubmatch(edits.Says(l.etcd().Status))
-			l.etcd().Annotations[command[1]] = command[2]
+			checkProblems(t, l.etcd(), "kubectl annotate --overwrite", "may be the wrong one")
+			l.annotateAsAdvised("Acknowledge the loss")
 			l.passFor(time.Minute)
 			l.wantReady()
 		})
@@ -134,7 +133,7 @@ func TestCommandDoesNotFollowAMemberToOtherData(t *testing.T) {
 			l.etcd().Annotations = printedEarlier
 			l.passFor(2 * checkInterval)
 			check()
-			if l.wantStatus("To keep the data of main-0 and main-1"); l.etcd().Status.Repair.OverwrittenDispute.IsZero() == c.isVersionLost {
+			if l.wantStatus("keep the data of main-0 and main-1"); l.etcd().Status.Repair.OverwrittenDispute.IsZero() == c.isVersionLost {
 				l.fatal(fmt.Sprintf("want the loss of a version to be reported: %t", c.isVersionLost))
 			}
 		})
@@ -149,7 +148,7 @@ func TestCommandIsVoidIfAMemberChangesSidesWhileItsPeerIsDown(t *testing.T) {
 	printedFor := l.etcd().Status.Repair.DisputedSince
 	l.diskOf(2).damaged = true
 	l.passFor(2 * checkInterval)
-	l.wantStatus("To keep the data of main-1 and main-2")
+	l.wantStatus("keep the data of main-1 and main-2")
 	delete(d.hashes, "main-1") // It has received the data of main-0.
 	l.passFor(2 * checkInterval)
 	if now := l.etcd().Status.Repair; !now.DataDisputed || now.DisputedSince.Equal(&printedFor) {

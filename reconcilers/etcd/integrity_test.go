@@ -72,7 +72,7 @@ func TestCorruptMemberIsIsolatedWithoutAutoRepair(t *testing.T) {
 }
 
 func TestPausedEtcdSaysThatItIsolatesNoMember(t *testing.T) {
-	for want, hashes := range map[string][2]uint32{"The data of main-1 is wrong.": {11, 0}, "To keep the data of main-1, run": {11, 22}} {
+	for want, hashes := range map[string][2]uint32{"The data of main-1 is wrong.": {11, 0}, "keep the data of main-1 (kubectl": {11, 22}} {
 		l := settledLife(t, 3)
 		d, check := l.withComparedDatabase(), l.unchanged(0, 1, 2)
 		l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true })

@@ -114,8 +114,17 @@ func clusterOf(s *Summary, manager Manager) Cluster {
 				return len(other.Text) > len(text) && includes(other.Text, text)
 			})
 		if !isRepeated && manager.State != ManagerAbsent {
-			c.Running, c.Work = append(c.Running, text), append(c.Work, step)
+			c.Running, c.Work = append(c.Running, text), append(c.Work, s.partsOf(step)...)
 		}
 	}
 	return c
+}
+
+// partsOf separates the commands of a message from its text, if the status has the message's parts.
+func (c *Summary) partsOf(step v1alpha1.ProblemStep) []v1alpha1.ProblemStep {
+	p := conditions.FindProblem(problemsOf(c.object), step.Text)
+	if len(p.Steps) == 0 {
+		return []v1alpha1.ProblemStep{step}
+	}
+	return append(conditions.Do(conditions.Describe(v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail, Risk: p.Risk})), p.Steps...)
 }

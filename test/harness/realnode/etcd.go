@@ -92,6 +92,14 @@ func Describe(e *v1alpha1.Etcd) string {
 	return text
 }
 
+// Steps returns the steps of all problems in an Etcd's status.
+func Steps(e *v1alpha1.Etcd) (steps []v1alpha1.ProblemStep) {
+	for _, p := range e.Status.Problems {
+		steps = append(steps, p.Steps...)
+	}
+	return steps
+}
+
 // keepAlive is what docs/etcd/connect.md advises. Without it, a client stays with a member whose node has vanished.
 const keepAlive = 10 * time.Second
 

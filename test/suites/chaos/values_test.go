@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/realnode"
 )
 
 // The canary is the value that faults change. No client reads it, so their history stays linearizable.
@@ -124,12 +124,14 @@ func (s *saboteur) awaitRepair(ctx context.Context, volume string) error {
 	})
 }
 
-var choice = regexp.MustCompile(`To keep the data of ([^,]+), run "kubectl ([^"]+)"`)
-
 // chooseData does what a person does if the status asks which data to keep.
 func (s *saboteur) chooseData(ctx context.Context, e *v1alpha1.Etcd) error {
-	for _, offer := range choice.FindAllStringSubmatch(describe(e), -1) {
-		members, args := offer[1], strings.Fields(offer[2])
+	for _, step := range realnode.Steps(e) {
+		_, members, isChoice := strings.Cut(step.Text, " keep the data of ")
+		if !isChoice {
+			continue
+		}
+		args := strings.Fields(step.Command)[1:]
 		isChosen := args[len(args)-1] == v1alpha1.AnnotationTrustMember+"="+e.Annotations[v1alpha1.AnnotationTrustMember]
 		if isChosen || slices.ContainsFunc(strings.Split(members, " and "), func(member string) bool {
 			value, _ := readCanary(ctx, member) // A member that does not respond is not chosen.

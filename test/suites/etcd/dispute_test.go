@@ -21,14 +21,14 @@ func TestScaleOutWaitsForTheChoiceOfData(t *testing.T) {
 	p := newPlant(t, 2)
 	p.put("before")
 	wrong := p.editDatabase(1, alterValue)
-	p.shows("To keep the data of main-0")
+	p.shows("keep the data of main-0")
 	p.lead(1)
 	p.scale(3)
 	p.hears(2, "prepare", "no member may join now")
 	if members := p.view().Members; len(members) != 2 {
 		t.Fatalf("a member has joined: %+v", members)
 	}
-	value := regexp.MustCompile(`main-0, run "[^"]+=([^"]+)"`).FindStringSubmatch(edits.Says(p.get().Status))[1]
+	value := regexp.MustCompile(`the data of main-0 \([^)]+=([^)]+)\)`).FindStringSubmatch(edits.Says(p.get().Status))[1]
 	patch := `{"metadata":{"annotations":{"` + v1alpha1.AnnotationTrustMember + `":"` + value + `"}}}`
 	must(t, admin.Patch(t.Context(), p.get(), client.RawPatch(types.MergePatchType, []byte(patch))))
 	p.repaired(wrong)

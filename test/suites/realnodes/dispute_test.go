@@ -33,7 +33,7 @@ func TestDrainsWaitDuringADispute(t *testing.T) {
 	wantWaiting(nodes[0])
 	wantWaiting(nodes[1])
 	awaitStatus(t, e, time.Minute, "Node drains wait")
-	choice := printedCommand(t, e, `of `+good[0]+` and `+good[1]+`, run "([^"]+)"`)
+	choice := printedCommand(t, e, "keep the data of "+good[0]+" and "+good[1]+"$")
 	for _, object := range []string{"pod/" + good[0], "pvc/data-" + good[0]} {
 		if result := refused(t, e, "delete --wait=false "+object, "only-good-copy"); !strings.Contains(result.Stderr, choice) {
 			t.Errorf("the refusal lacks the command %q: %s", choice, result.Stderr)
@@ -47,14 +47,14 @@ func TestDrainsWaitDuringADispute(t *testing.T) {
 kind: EtcdBackup
 metadata: {name: journal}
 spec: {etcdRef: {name: journal}, schedule: "@weekly", `+strings.Replace(store, "store.default.svc", address, 1)+`}`, "apply", "-f", "-")
-	wantDifference := func(after string) {
+	wantDifference := func(step string) {
 		t.Helper()
-		out := typeLine(t, printedCommand(t, e, after+`[^"]*"(quorate backup diff [^"]+)"`))
+		out := typeLine(t, printedCommand(t, e, step))
 		if !strings.Contains(out, "0 deleted, 1 changed, 0 added") || !strings.Contains(out, "canary") {
 			t.Errorf("the difference is not the canary: %s", out)
 		}
 	}
-	wantDifference("has the data of")
+	wantDifference("^List the keys that differ")
 
 	// The override frees only the pod that has it.
 	skipProtection(t, e, "pod/"+good[0])
@@ -78,8 +78,8 @@ spec: {etcdRef: {name: journal}, schedule: "@weekly", `+strings.Replace(store, "
 	awaitStatus(t, e, limit, earlier)
 	kubectl(t, "uncordon", nodes[1])
 	awaitStatus(t, e, limit, "ERR_DATA_OVERWRITTEN")
-	wantDifference(earlier)
-	typeLine(t, printedCommand(t, e, `"(kubectl annotate [^"]+acknowledge-overwrite[^"]+)"`))
+	wantDifference("^List the keys that differ.*for the disagreement at")
+	typeLine(t, printedCommand(t, e, "Acknowledge the loss"))
 	must(t, e.WaitSettled(within(t, limit), 5))
 	kubectl(t, "wait", "--for=jsonpath={.status.disruptionsAllowed}=2", "--timeout=1m", "pdb/"+e.Name)
 }
@@ -113,19 +113,21 @@ func disputedEtcd(t *testing.T, name string) (e realnode.Etcd, good []string) {
 	return e, good
 }
 
-// printedCommand waits until the status matches a pattern, and returns the pattern's group.
-func printedCommand(t *testing.T, e realnode.Etcd, pattern string) string {
+// printedCommand waits until the status has a step whose text matches a pattern, and returns the step's command.
+func printedCommand(t *testing.T, e realnode.Etcd, pattern string) (command string) {
 	t.Helper()
-	var match []string
-	must(t, cluster.Until(within(t, 3*time.Minute), "a status that matches "+pattern, func(ctx context.Context) error {
+	must(t, cluster.Until(within(t, 3*time.Minute), "a step that matches "+pattern, func(ctx context.Context) error {
 		got, err := e.Get(ctx)
 		if err != nil {
 			return err
 		}
-		if match = regexp.MustCompile(pattern).FindStringSubmatch(realnode.Describe(got)); match == nil {
-			return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))
+		for _, step := range realnode.Steps(got) {
+			if regexp.MustCompile(pattern).MatchString(step.Text) {
+				command = step.Command
+				return nil
+			}
 		}
-		return nil
+		return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))
 	}))
-	return match[1]
+	return command
 }

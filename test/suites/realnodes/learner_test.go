@@ -37,7 +37,7 @@ func TestLearnerJoinsAfterItsSnapshotHangs(t *testing.T) {
 		// Any edit of the spec starts a comparison. If that fails, the next one comes after five minutes.
 		h.setDeadline(t, 900)
 		awaitStatus(t, h.Etcd, 6*time.Minute, string(v1alpha1.ErrDataMismatch))
-		typeLine(t, printedCommand(t, h.Etcd, `of `+h.leader+`, run "([^"]+)"`))
+		typeLine(t, printedCommand(t, h.Etcd, "keep the data of "+h.leader+"$"))
 		h.awaitRepair(t)
 		if volumeOf(t, h.leader) != goodVolume {
 			t.Error("the member with the chosen data was replaced")

@@ -45,13 +45,15 @@ func (a *Actor) OrphanStatefulSet(ctx context.Context) (isDeleted bool, _ error)
 	// This check cannot be waived, because a restart of the pods ends the wait, and nothing urgent depends on it.
 	cause := a.findCause(&a.memory.lastUpdateFailure, "orphan the pods", "", func() error { return a.checkPodUpdates(ctx, a.state.Pods) })
 	if cause != "" {
-		alternative := "restart the pods one at a time if new pods comply with it: " + restartCommand(a.state)
+		alternative := v1alpha1.ProblemStep{Text: "Or restart the pods one at a time if new pods comply with it", Command: restartCommand(a.state)}
 		if len(diagnose.Outdated(diagnose.PodStates(a.state))) > 0 {
-			alternative = "wait for the rolling update, whose new pods may comply with it."
+			alternative = v1alpha1.ProblemStep{Text: "Or wait for the rolling update, whose new pods may comply with it"}
 		}
-		a.out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrSyncResource, fmt.Sprintf(
-			"Waiting to recreate the StatefulSet with a new PVC template, because Kubernetes would update all pods: %s "+
-				"If a policy is the cause, %s, or %s", cause, exemptPods, alternative))
+		a.out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrSyncResource, a.out.Explain(v1alpha1.Problem{
+			Cause:  "Waiting to recreate the StatefulSet with a new PVC template, because Kubernetes would update all pods",
+			Detail: cause,
+			Steps:  []v1alpha1.ProblemStep{{Text: "If a policy is the cause, " + exemptPods}, alternative},
+		}))
 		return false, nil
 	}
 	a.out.AgainWithin(state.RequeueImmediate)
@@ -83,9 +85,15 @@ func (a *Actor) CanCreateStatefulSet(ctx context.Context) bool {
 		return nil
 	})
 	if cause != "" {
-		a.failFirst(fmt.Sprintf("Waiting to create the StatefulSet, because Kubernetes would update all pods: %s Deleted pods do not return "+
-			"meanwhile. If a policy is the cause, %s. To continue although all members may restart at once, run: %s",
-			cause, exemptPods, guard.WaiveCommand(s.Etcd)))
+		a.failFirst(a.out.Explain(v1alpha1.Problem{
+			Cause:  "Waiting to create the StatefulSet, because Kubernetes would update all pods",
+			Detail: cause,
+			Risk:   "Deleted pods do not return meanwhile.",
+			Steps: []v1alpha1.ProblemStep{
+				{Text: "If a policy is the cause, " + exemptPods},
+				{Text: "To continue although all members may restart at once, run", Command: guard.WaiveCommand(s.Etcd)},
+			},
+		}))
 	}
 	return cause == ""
 }

@@ -162,9 +162,14 @@ func (a *Actor) check(action, template string, run func() error) *Obstacle {
 	if cause == "" {
 		return nil
 	}
-	return &Obstacle{Cause: cause, Text: fmt.Sprintf("Waiting to %s, because a new pod might not start: %s "+
-		"Quorate continues once that is fixed. To continue without this check, run: %s",
-		action, cause, guard.WaiveCommand(a.state.Etcd))}
+	return &Obstacle{Cause: cause, Text: a.out.Explain(v1alpha1.Problem{
+		Cause:  "Waiting to " + action + ", because a new pod might not start",
+		Detail: cause,
+		Steps: []v1alpha1.ProblemStep{
+			{Text: "Fix that, and Quorate continues"},
+			{Text: "To continue without this check, run", Command: guard.WaiveCommand(a.state.Etcd)},
+		},
+	})}
 }
 
 // findCause runs a check unless its result is known, and returns why it failed. A check that passed counts only in this

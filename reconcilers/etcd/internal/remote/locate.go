@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -45,19 +46,22 @@ func (c *Client) findEtcds(ctx context.Context, matches func(*v1alpha1.Etcd) boo
 	return out, nil
 }
 
-// WhyNotJoin returns a message if a cluster belongs to an Etcd of another namespace that has not
+// WhyNotJoin returns a problem if a cluster belongs to an Etcd of another namespace that has not
 // allowed this Etcd to join. It goes by the cluster, because any DNS name or IP address may lead there.
-func (c *Client) WhyNotJoin(ctx context.Context, cluster v1alpha1.HexID, members []guard.Member) (string, error) {
+func (c *Client) WhyNotJoin(ctx context.Context, cluster v1alpha1.HexID, members []guard.Member) (*v1alpha1.Problem, error) {
 	owners, err := c.etcdsOf(ctx, cluster, members)
 	namespace := c.State.Etcd.Namespace
 	for _, owner := range owners {
 		allowed := strings.FieldsFunc(owner.Annotations[v1alpha1.AnnotationAllowJoinFrom], func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 		if owner.Namespace != namespace && !slices.Contains(allowed, namespace) {
-			return "The existing cluster belongs to an Etcd in another namespace, which has not allowed the join. No pod starts until its owner runs: " +
-				shell.Command("kubectl", "-n", owner.Namespace, "annotate", "etcd", owner.Name, v1alpha1.AnnotationAllowJoinFrom+"="+namespace), nil
+			allow := shell.Command("kubectl", "-n", owner.Namespace, "annotate", "etcd", owner.Name, v1alpha1.AnnotationAllowJoinFrom+"="+namespace)
+			return &v1alpha1.Problem{
+				Cause: "The existing cluster belongs to an Etcd in another namespace, which has not allowed the join.",
+				Steps: conditions.Run("No pod starts until its owner runs", allow),
+			}, nil
 		}
 	}
-	return "", err
+	return nil, err
 }
 
 // HasDoubtfulData reports whether the Etcd that has a cluster has found different data on its members.

@@ -180,9 +180,10 @@ func TestJoinNeedsTheConsentOfAnotherNamespace(t *testing.T) {
 		"a cluster outside":            {etcdIn("other", "b"), "", false},
 	} {
 		c.owner.Annotations = map[string]string{v1alpha1.AnnotationAllowJoinFrom: c.allows}
+		const allow = "kubectl -n shop annotate etcd main quorate.dev/allow-join-from=tenant"
 		got, err := clientOf(t, etcdIn("tenant", ""), c.owner).WhyNotJoin(t.Context(), "a", members)
-		if err != nil || c.refused != (got != "") || c.refused && !strings.HasSuffix(got, "kubectl -n shop annotate etcd main quorate.dev/allow-join-from=tenant") {
-			t.Errorf("%s: got %q, %v", name, got, err)
+		if err != nil || c.refused != (got != nil) || c.refused && got.Steps[0].Command != allow {
+			t.Errorf("%s: got %+v, %v", name, got, err)
 		}
 	}
 }

@@ -81,6 +81,17 @@ type Activity struct {
 // Wait has the reason and the message of a condition. Nothing waits if it has no reason.
 type Wait struct{ Reason, Text string }
 
+// Messages returns those of status.lastErrors and status.lastOperation.
+func (o *Outcome) Messages() (messages []string) {
+	for _, e := range o.Status.LastErrors {
+		messages = append(messages, e.Description)
+	}
+	if last := o.Status.LastOperation; last != nil {
+		messages = append(messages, last.Description, last.Activity)
+	}
+	return messages
+}
+
 // Fail records a failure once.
 func (o *Outcome) Fail(code v1alpha1.ErrorCode, text string) {
 	if f := (Failure{code, text}); !slices.Contains(o.Failures, f) {

@@ -63,8 +63,8 @@ func (r *Reconciler) AdoptOrphans(ctx context.Context) error {
 	if s.HasSource() { // Anybody in the namespace can write a ConfigMap with the ID of somebody else's cluster.
 		if refusal, err := r.Remote.WhyNotJoin(ctx, id, nil); err != nil {
 			return err
-		} else if refusal != "" {
-			r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, refusal)
+		} else if refusal != nil {
+			r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, r.Out.Explain(*refusal))
 			return state.ErrSkipToStatus
 		}
 	}

@@ -8,36 +8,54 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// describeDispute gives a command for each version of the data.
-func describeDispute(s *state.Observed) string {
-	if s.Etcd.Status.ScaleOperation == nil && s.Replicas() > 0 && s.Replicas() < s.SetReplicas() {
-		return fmt.Sprintf("%s The scale-in cannot start before that. Set spec.replicas back to %d for now.", describeChoice(s), s.SetReplicas())
+// disputeProblem has a step with a command for each version of the data.
+func disputeProblem(s *state.Observed) v1alpha1.Problem {
+	p := choiceProblem(s)
+	var first []v1alpha1.ProblemStep
+	if s.IsPaused() {
+		p.Risk, first = conditions.Sentences(pausedRisk, p.Risk), conditions.Do(pausedRemedy)
 	}
-	if s.Etcd.Spec.PodDisruptionBudget == v1alpha1.BudgetDisabled {
-		return describeChoice(s) + " Do not drain the members' nodes meanwhile: spec.podDisruptionBudget is Disabled, so Quorate cannot stop an eviction."
+	switch {
+	case s.Etcd.Status.ScaleOperation == nil && s.Replicas() > 0 && s.Replicas() < s.SetReplicas():
+		text := fmt.Sprintf("Set spec.replicas back to %d for now, because the scale-in cannot start until the members agree", s.SetReplicas())
+		first = append(first, conditions.Do(text)...)
+	case s.Etcd.Spec.PodDisruptionBudget == v1alpha1.BudgetDisabled:
+		first = append(first, conditions.Do(
+			"Do not drain the members' nodes meanwhile: spec.podDisruptionBudget is Disabled, so Quorate cannot stop an eviction")...)
 	}
-	return describeChoice(s)
+	p.Steps = append(first, p.Steps...)
+	return p
 }
 
-func describeChoice(s *state.Observed) string {
+func choiceProblem(s *state.Observed) v1alpha1.Problem {
 	if !s.AwaitsDataChoice() {
-		text := fmt.Sprintf("The members have different data. Quorate keeps that of %s, as the annotation %s asks, and replaces the other members one at a time.",
-			labelsOf(s, guard.TrustedMembers(s.Etcd)), v1alpha1.AnnotationTrustMember)
-		if s.Replicas() < 3 {
-			text += " That takes three members, so set spec.replicas to 3."
+		p := v1alpha1.Problem{
+			Cause: "The members have different data.",
+			Detail: fmt.Sprintf("Quorate keeps that of %s, as the annotation %s asks, and replaces the other members one at a time.",
+				labelsOf(s, guard.TrustedMembers(s.Etcd)), v1alpha1.AnnotationTrustMember),
 		}
-		return text
+		if s.Replicas() < 3 {
+			p.Steps = conditions.Do("That takes three members, so set spec.replicas to 3")
+		}
+		return p
 	}
-	text := "The members have different data, and no majority of independent copies agrees. " +
-		"Quorate adds, restarts and replaces no member until you choose the data to keep, or restore a snapshot with --without-undo."
+	p := v1alpha1.Problem{
+		Cause: "The members have different data, and no majority of independent copies agrees.",
+		Risk:  "Quorate adds, restarts and replaces no member until you choose the data to keep.",
+		Steps: conditions.Do("Find out which version is right. With a backup, the condition VersionsSaved has a command for that"),
+	}
+	conjunction := "Either" // The steps are alternatives, which their numbers do not show.
 	for _, group := range s.Etcd.Status.Repair.DataGroups {
-		text += fmt.Sprintf(" To keep the data of %s, run %q.", labelsOf(s, group.Members), guard.TrustCommand(s.Etcd, group.Members[0]))
+		text := conjunction + " keep the data of " + labelsOf(s, group.Members)
+		p.Steps, conjunction = append(p.Steps, conditions.Run(text, guard.TrustCommand(s.Etcd, group.Members[0]))...), "Or"
 	}
-	return text
+	p.Steps = append(p.Steps, conditions.Do("Or restore a snapshot with --without-undo")...)
+	return p
 }
 
 // membersOf returns the listed members that have one of the IDs.

@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
@@ -86,19 +87,22 @@ func (r *Reconciler) CompareData(ctx context.Context) error {
 	}
 	switch {
 	case s.View == nil: // The list is read again after a finding.
-	case found.DataDisputed && s.IsPaused():
-		r.Out.Fail(v1alpha1.ErrDataMismatch, whilePaused+" "+describeDispute(s))
 	case found.DataDisputed:
-		r.Out.Fail(v1alpha1.ErrDataMismatch, describeDispute(s))
+		r.Out.Fail(v1alpha1.ErrDataMismatch, r.Out.Explain(disputeProblem(s)))
 	case len(found.CorruptMembers) > 0 && s.IsPaused():
-		r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("The data of %s is wrong. %s", labelsOf(s, found.CorruptMembers), whilePaused))
+		r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(v1alpha1.Problem{
+			Cause: "The data of " + labelsOf(s, found.CorruptMembers) + " is wrong.", Risk: pausedRisk, Steps: conditions.Do(pausedRemedy),
+		}))
 	}
 	return nil
 }
 
 // whilePaused is needed because the agents learn of a finding from their ConfigMap, which a paused Etcd leaves as it is.
-const whilePaused = "While spec.paused is true, Quorate takes no member with wrong data out of the Service, and does not keep a joining member from copying that data. " +
-	"Unset spec.paused. To keep such a member for an investigation, set spec.autoRepair to false first."
+const (
+	pausedRisk = "While spec.paused is true, Quorate takes no member with wrong data out of the Service, " +
+		"and does not keep a joining member from copying that data."
+	pausedRemedy = "Unset spec.paused. To keep a member with wrong data for an investigation, set spec.autoRepair to false first"
+)
 
 func hasAlarm(s *state.Observed) bool { return len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)) > 0 }
 

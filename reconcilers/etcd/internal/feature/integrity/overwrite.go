@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -93,9 +94,13 @@ func (r *Reconciler) ReportOverwrite(context.Context) error {
 		loss = fmt.Sprintf("first at %s and last at %s, and one or more versions have been overwritten or lost since the first time.",
 			first.UTC().Format(time.RFC3339), since.UTC().Format(time.RFC3339))
 	}
-	r.Out.Fail(v1alpha1.ErrDataOverwritten, fmt.Sprintf(
-		"The members were found to have different data %s The data that is left may be the wrong one. "+
-			"Check it, and restore a snapshot if it is wrong. To acknowledge this, run %q.", loss,
-		shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name, v1alpha1.AnnotationAcknowledgeOverwrite+"="+value)))
+	acknowledge := shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name,
+		v1alpha1.AnnotationAcknowledgeOverwrite+"="+value)
+	r.Out.Fail(v1alpha1.ErrDataOverwritten, r.Out.Explain(v1alpha1.Problem{
+		Cause: "The members were found to have different data " + loss,
+		Risk:  "The data that is left may be the wrong one.",
+		Steps: append(conditions.Do("Check the data, and restore a snapshot if it is wrong"),
+			conditions.Run("Acknowledge the loss", acknowledge)...),
+	}))
 	return nil
 }

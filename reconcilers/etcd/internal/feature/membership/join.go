@@ -59,8 +59,8 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	}
 	if refusal, err := r.Remote.WhyNotJoin(ctx, etcdclient.FormatID(view.ClusterID), view.Members); err != nil {
 		return err
-	} else if refusal != "" {
-		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, refusal)
+	} else if refusal != nil {
+		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, r.Out.Explain(*refusal))
 		return nil
 	}
 	view = r.locateSourceMembers(ctx, view)

@@ -51,7 +51,8 @@ func (r *Reconciler) ReportOutdated(ctx context.Context) error {
 		}
 	}
 	slices.SortFunc(backups.Items, func(a, b v1alpha1.EtcdBackup) int { return strings.Compare(a.Name, b.Name) })
-	c := outdated(e, backups.Items)
+	c, problem := outdated(e, backups.Items)
+	c.Message = r.Out.Explain(problem)
 	// The data is still missing after its backup has been moved or deleted. A restore that changes the origin removes the condition.
 	was := meta.FindStatusCondition(r.Out.Status.Conditions, v1alpha1.ConditionDataOutdated)
 	if was != nil && was.Status == metav1.ConditionTrue && c.Status != metav1.ConditionTrue && acknowledgement(e) != "" {
@@ -78,8 +79,8 @@ func acknowledgement(e *v1alpha1.Etcd) string {
 	return strconv.FormatInt(origin.Rebuilds[len(origin.Rebuilds)-1].Time.Unix(), 10)
 }
 
-// outdated returns the condition, which has no reason if nothing is wrong.
-func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Condition) {
+// outdated returns the condition without its message, which the problem gives. The condition has no reason if nothing is wrong.
+func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Condition, p v1alpha1.Problem) {
 	annotation := v1alpha1.AnnotationAcknowledgeOutdated + "=" + acknowledgement(e)
 	acknowledge := shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name, annotation)
 	for _, b := range backups {
@@ -90,18 +91,27 @@ func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Conditi
 			if !timeline.IsLeftOut(e.Status.Origin, earlier.Time.Time, earlier.Revision) {
 				continue
 			}
-			return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonBackupHasOtherData, Message: fmt.Sprintf(
-				"This Etcd was created without the data of an earlier Etcd with its name, which EtcdBackup %s has up to revision %d (%s). "+
-					"To plan the restore of that data, run %q. To keep the current data instead, run %q, and then take a snapshot.",
-				b.Name, earlier.Revision, conditions.Time(earlier.Time.Time), earlier.RestoreCommand, acknowledge)}
+			return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonBackupHasOtherData}, v1alpha1.Problem{
+				Cause: "This Etcd was created without the data of an earlier Etcd with its name.",
+				Detail: fmt.Sprintf("EtcdBackup %s has that data up to revision %d (%s).",
+					b.Name, earlier.Revision, conditions.Time(earlier.Time.Time)),
+				Steps: []v1alpha1.ProblemStep{
+					{Text: "Either plan the restore of that data", Command: earlier.RestoreCommand},
+					{Text: "Or keep the current data with this command, and then take a snapshot", Command: acknowledge},
+				},
+			}
 		}
 		if cause := unreadCondition(&b.Status, e.Status.Origin); cause != "" {
-			c = metav1.Condition{Status: metav1.ConditionUnknown, Reason: v1alpha1.ReasonBackupUnread, Message: fmt.Sprintf(
-				"EtcdBackup %s cannot read all of its store, which may have newer data than this Etcd was created with. "+
-					"Check its %s condition. To end this check, run %q.", b.Name, cause, acknowledge)}
+			c, p = metav1.Condition{Status: metav1.ConditionUnknown, Reason: v1alpha1.ReasonBackupUnread}, v1alpha1.Problem{
+				Cause: "EtcdBackup " + b.Name + " cannot read all of its store, which may have newer data than this Etcd was created with.",
+				Steps: []v1alpha1.ProblemStep{
+					{Text: "Check its " + cause + " condition"},
+					{Text: "If you do not need any newer data, end this check", Command: acknowledge},
+				},
+			}
 		}
 	}
-	return c
+	return c, p
 }
 
 // unreadCondition names the condition that says why a backup has not read its whole store since the last rebuild, or returns "".

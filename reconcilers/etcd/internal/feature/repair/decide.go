@@ -1,12 +1,12 @@
 package repair
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 // symptom is what ails a member, as far as it decides on the repair.
@@ -56,9 +56,12 @@ type facts struct {
 	command, hold string
 }
 
-// advise puts the command into a sentence, unless the replacement is held.
-func (f facts) advise(sentence string) string {
-	return cmp.Or(f.hold, fmt.Sprintf(sentence, f.command))
+// advise returns the step that replaces the member, unless the replacement is held.
+func (f facts) advise(text string, flags ...string) []v1alpha1.ProblemStep {
+	if f.hold != "" {
+		return conditions.Do(f.hold)
+	}
+	return conditions.Run(text, strings.Join(append([]string{f.command}, flags...), " "))
 }
 
 const (
@@ -72,13 +75,16 @@ const (
 type decision struct {
 	// action is empty if the member is left alone for now.
 	action v1alpha1.RepairAction
-	// text is the reason for the action, or else a message for the status.
-	text string
+	// text is the reason for the action, or else a cause for the status, which steps may accompany.
+	text  string
+	steps []v1alpha1.ProblemStep
 	// needsPerson is set if the member will stay unhealthy without one, and waits if time may be enough.
 	needsPerson, waits bool
 	// isDisposable is set if the volume need not be kept despite a dispute. A kept one could leave the next pod without a volume.
 	isDisposable bool
 }
+
+func (d decision) problem() v1alpha1.Problem { return v1alpha1.Problem{Cause: d.text, Steps: d.steps} }
 
 func wait(format string, args ...any) decision {
 	return decision{waits: true, text: fmt.Sprintf(format, args...)}
@@ -94,15 +100,15 @@ func decide(f facts) decision {
 	case f.symptom == unreachable:
 		return wait("Pod %s is ready, so only the manager cannot reach it, and Quorate does not repair it. Check the network between them.", f.name)
 	case f.symptom == nodeOff:
-		return decision{needsPerson: late, waits: !late, text: fmt.Sprintf("The node of member %s is not ready, and Quorate waits for it. %s",
-			f.name, f.advise("If it is gone for good, replace the member: %s --force"))}
+		return decision{needsPerson: late, waits: !late, text: "The node of member " + f.name + " is not ready, and Quorate waits for it.",
+			steps: f.advise("If it is gone for good, replace the member", "--force")}
 	case f.symptom == unschedulable && f.nodeAbsentFor >= 0:
 		return f.decideAbsentNode()
 	case f.symptom == unschedulable && f.unlisted: // Most often there are too few nodes, as the diagnosis says.
 		return decision{}
 	case f.symptom == unschedulable && late:
-		return decision{needsPerson: true, text: fmt.Sprintf("Member %s cannot be scheduled. %s",
-			f.name, f.advise("If no node that can mount its volume will come back, replace the member: %s"))}
+		return decision{needsPerson: true, text: "Member " + f.name + " cannot be scheduled.",
+			steps: f.advise("If no node that can mount its volume will come back, replace the member")}
 	case f.symptom == busy:
 		return wait("Member %s is catching up or defragmenting, and Quorate waits for it.", f.name)
 	case f.symptom != hanging && f.symptom != crashing:
@@ -119,8 +125,8 @@ func decide(f facts) decision {
 	case f.symptom == hanging && !f.restarted && late:
 		return f.act(v1alpha1.RepairRestart, fmt.Sprintf("etcd has not responded for %s", f.deadline))
 	case f.symptom == hanging && late:
-		return decision{needsPerson: true, text: fmt.Sprintf("Member %s is still unhealthy after a restart, and its volume shows no damage. %s",
-			f.name, f.advise("Check its logs, the leader's logs and the network, or replace the member: %s"))}
+		return decision{needsPerson: true, text: "Member " + f.name + " is still unhealthy after a restart, and its volume shows no damage.",
+			steps: f.advise("Check its logs, the leader's logs and the network, or replace the member")}
 	case f.symptom == hanging && !f.restarted && f.enabled:
 		return wait("Quorate will restart pod %s if its member stays unhealthy for %s.", f.name, f.deadline)
 	case f.symptom == crashing && !late && f.enabled:
@@ -136,8 +142,10 @@ func (f facts) decideAbsentNode() decision {
 	case f.nodeAbsentFor < f.deadline:
 		return wait("%s. Quorate will replace the member once the Node has been absent for %s.", problem, f.deadline)
 	case !f.hasFreeNode && !f.expectsNode:
-		return decision{needsPerson: true, text: problem + ", and no other node can run it. Add a node, and Quorate replaces the member. " +
-			"If an autoscaler will add a node for the new pod, run: " + f.waiveCommand}
+		return decision{needsPerson: true, text: problem + ", and no other node can run it.", steps: []v1alpha1.ProblemStep{
+			{Text: "Add a node, and Quorate replaces the member"},
+			{Text: "If an autoscaler will add a node for the new pod, run", Command: f.waiveCommand},
+		}}
 	case f.unhealthyFor < f.deadline:
 		return wait("%s. Quorate repairs one member at a time.", problem)
 	}
@@ -155,6 +163,6 @@ func (f facts) act(action v1alpha1.RepairAction, why string) decision {
 	default:
 		return decision{action: action, text: why}
 	}
-	return decision{needsPerson: true, text: fmt.Sprintf("Member %s needs a repair: %s. Quorate does not %s it, because %s. %s",
-		f.name, why, strings.ToLower(string(action)), obstacle, f.advise("To replace the member, run: %s"))}
+	return decision{needsPerson: true, text: fmt.Sprintf("Member %s needs a repair: %s. Quorate does not %s it, because %s.",
+		f.name, why, strings.ToLower(string(action)), obstacle), steps: f.advise("To replace the member, run")}
 }

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -41,8 +42,8 @@ func TestDecide(t *testing.T) {
 	} {
 		tt.facts.deadline = late
 		got := decide(tt.facts)
-		got.text = ""
-		if got != tt.want {
+		got.text, got.steps = "", nil
+		if !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
 		}
 	}

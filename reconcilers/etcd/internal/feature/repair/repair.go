@@ -3,7 +3,6 @@
 package repair
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -120,9 +119,9 @@ func (r *Reconciler) repairOneOf(ctx context.Context, ordinals []int) error {
 				return err
 			}
 		case d.needsPerson:
-			r.Out.Fail(v1alpha1.ErrReplaceMember, d.text)
+			r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(d.problem()))
 		case d.waits && !r.Out.Activity.InProgress:
-			r.Out.SetActivity(d.text)
+			r.Out.SetActivity(r.Out.Explain(d.problem()))
 		}
 	}
 	return nil
@@ -261,9 +260,12 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	mayBeOnlyCopy := s.IsCorrupt(m) || status.DataDisputed && !d.isDisposable || !m.Started && diagnose.IsStranded(s, ordinal)
 	if d.action == v1alpha1.RepairReplace && mayBeOnlyCopy {
 		if err := r.keepVolume(ctx, ordinal); err != nil {
-			advice := cmp.Or(diagnose.ReplaceHold(s, ordinal), "To replace the member and lose that data, run: "+diagnose.ReplaceCommand(s.Names, ordinal))
-			r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data: %s %s",
-				pod.Name, d.text, conditions.Sentence(err), advice))
+			f := facts{command: diagnose.ReplaceCommand(s.Names, ordinal), hold: diagnose.ReplaceHold(s, ordinal)}
+			r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(v1alpha1.Problem{
+				Cause:  fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data", pod.Name, d.text),
+				Detail: conditions.Sentence(err),
+				Steps:  f.advise("To replace the member and lose that data, run"),
+			}))
 			return nil
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/agent"
@@ -33,13 +34,16 @@ func (r *Reconciler) AdoptLaterCluster(ctx context.Context) (problem string, _ e
 		return "", nil
 	}
 	if s.Etcd.Annotations[annotationAdoptCluster] != string(id) || s.IsReplacingCluster() {
-		problem = fmt.Sprintf("The volumes have cluster %s instead of %s, probably because Kubernetes was restored to a time before a restore of this Etcd. "+
-			"Members cannot restart, and their data is unchanged. To continue with that data, run: %s", id, status.ClusterID,
-			shell.Command("kubectl", "annotate", "--overwrite", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, annotationAdoptCluster+"="+string(id)))
+		adopt := shell.Command("kubectl", "annotate", "--overwrite", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name,
+			annotationAdoptCluster+"="+string(id))
 		status.Disks = nil // They would lead to advice on a recovery.
 		r.awaitsAdoption = true
-		r.report(problem)
-		return problem, nil
+		return r.report(v1alpha1.Problem{
+			Cause: fmt.Sprintf("The volumes have cluster %s instead of %s, "+
+				"probably because Kubernetes was restored to a time before a restore of this Etcd.", id, status.ClusterID),
+			Risk:  "Members cannot restart, and their data is unchanged.",
+			Steps: conditions.Run("To continue with that data, run", adopt),
+		}), nil
 	}
 	r.Out.Inform(v1alpha1.EventAdopted, fmt.Sprintf("Adopted cluster %s in place of %s, as the annotation %s requests.", id, status.ClusterID, annotationAdoptCluster))
 	r.Out.ReplaceCluster(id)

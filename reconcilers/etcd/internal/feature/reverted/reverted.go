@@ -97,23 +97,35 @@ func (r *Reconciler) ReportHold(context.Context) error {
 	switch lost := lostVoters(s); {
 	case r.awaitsAdoption:
 	case len(lost) > 0 && (isHeld || s.View == nil && s.Etcd.Status.ScaleOperation == nil && slices.Max(lost) >= s.Replicas()):
-		r.report(lostVotersText(s, lost))
+		r.report(lostVotersProblem(s, lost))
 	case s.IsHeldWithoutMarker() && !s.HasFormed() && s.IsReplacingCluster():
-		r.report("Kubernetes was restored to a time at which this Etcd was being created from a snapshot. If it has run since, remove spec.etcd.restoreFrom, " +
-			"and the status will show how to adopt its volumes. Then run: " + releaseCommand(s))
+		r.report(v1alpha1.Problem{
+			Cause: "Kubernetes was restored to a time at which this Etcd was being created from a snapshot.",
+			Steps: []v1alpha1.ProblemStep{
+				{Text: "If it has run since, remove spec.etcd.restoreFrom, and the status will show how to adopt its volumes"},
+				{Text: "Release the Etcd", Command: releaseCommand(s)},
+			},
+		})
 	case s.IsHeldWithoutMarker():
-		r.report("Kubernetes was restored to an earlier time, so Quorate removes, replaces and restarts no member. " +
-			"Check spec.replicas, and delete any unfinished EtcdOperation, because it may have run already. Then run: " + releaseCommand(s))
+		r.report(v1alpha1.Problem{
+			Cause: "Kubernetes was restored to an earlier time, so Quorate removes, replaces and restarts no member.",
+			Steps: []v1alpha1.ProblemStep{
+				{Text: "Check spec.replicas, and delete any unfinished EtcdOperation, because it may have run already"},
+				{Text: "Release the Etcd", Command: releaseCommand(s)},
+			},
+		})
 	}
 	return nil
 }
 
-// report drops the failures that would put the missing member list down to the network.
-func (r *Reconciler) report(text string) {
+// report drops the failures that would put the missing member list down to the network. It returns the message.
+func (r *Reconciler) report(p v1alpha1.Problem) string {
 	r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool {
 		return f.Code == v1alpha1.ErrListMembers || f.Code == v1alpha1.ErrOtherCluster
 	})
-	r.Out.HoldChanges(v1alpha1.ReasonHeldByRestore, text)
+	message := r.Out.Explain(p)
+	r.Out.HoldChanges(v1alpha1.ReasonHeldByRestore, message)
+	return message
 }
 
 func releaseCommand(s *state.Observed) string {

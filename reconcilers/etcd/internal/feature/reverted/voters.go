@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -84,16 +85,21 @@ func membersFromLog(s *state.Observed, voters []uint64) (members []v1alpha1.Etcd
 	return members
 }
 
-func lostVotersText(s *state.Observed, ordinals []int) string {
+func lostVotersProblem(s *state.Observed, ordinals []int) v1alpha1.Problem {
 	var names []string
 	for _, i := range ordinals {
 		names = append(names, s.Names.Pod(i))
 	}
-	otherwise := "The cluster has no quorum without them."
-	if s.View != nil {
-		otherwise = fmt.Sprintf("To remove them, run %q.", releaseCommand(s))
-	}
 	scale := shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, fmt.Sprint("--replicas=", slices.Max(ordinals)+1))
-	return fmt.Sprintf("The cluster has voters without a pod (%s), probably because Kubernetes was restored to a time before a scale-out. %s "+
-		"To bring them back, recreate their PVCs if their volumes still exist, and run: %s", strings.Join(names, ", "), otherwise, scale)
+	p := v1alpha1.Problem{
+		Cause: "The cluster has voters without a pod (" + strings.Join(names, ", ") + "), " +
+			"probably because Kubernetes was restored to a time before a scale-out.",
+		Steps: conditions.Run("To bring them back, recreate their PVCs if their volumes still exist, and run", scale),
+	}
+	if s.View == nil {
+		p.Risk = "The cluster has no quorum without them."
+	} else {
+		p.Steps = append(p.Steps, conditions.Run("To remove them instead, run", releaseCommand(s))...)
+	}
+	return p
 }

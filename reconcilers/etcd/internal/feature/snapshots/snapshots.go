@@ -93,7 +93,7 @@ func (r *Reconciler) ReportSavedVersions(ctx context.Context) error {
 		}
 		for _, b := range backups {
 			if saved := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionVersionsSaved); saved != nil {
-				r.Out.SetCondition(saved.Type, true, saved.Reason, saved.Message)
+				r.Out.SetCondition(saved.Type, true, saved.Reason, r.Out.Repeat(b.Status.Problems, saved.Message))
 				return nil
 			}
 		}

@@ -207,7 +207,7 @@ func (r *Reconciler) rebind(ctx context.Context, volume *corev1.PersistentVolume
 	}
 	// The StatefulSet was faster, and its PVC got a new volume. Its next PVC gets the reserved one only if that fits.
 	if why := whyUnfit(volume, pvc); why != "" && ordinal < r.State.SetReplicas() {
-		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, describeUnfit(r.State.Names, ordinal, volume.Name, why))
+		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, r.Out.Explain(unfitProblem(r.State.Names, ordinal, volume.Name, why)))
 		return nil
 	}
 	if !pvc.DeletionTimestamp.IsZero() || r.Remote.Disk(ctx, ordinal).State != v1alpha1.DiskEmpty {
@@ -235,14 +235,20 @@ func whyUnfit(volume *corev1.PersistentVolume, pvc *corev1.PersistentVolumeClaim
 	return ""
 }
 
-// describeUnfit says how to keep the StatefulSet from creating the next PVC. RetainVolumes also runs for a paused Etcd.
-func describeUnfit(n render.Names, ordinal int, volume, why string) string {
+// unfitProblem says how to keep the StatefulSet from creating the next PVC. RetainVolumes also runs for a paused Etcd.
+func unfitProblem(n render.Names, ordinal int, volume, why string) v1alpha1.Problem {
 	namespace, set := n.Etcd.Namespace, "statefulset/"+n.StatefulSet()
-	return fmt.Sprintf("The data of %s is safe in PersistentVolume %s, but the StatefulSet's PVC cannot get that volume, which %s. "+
-		"Set spec.paused to true, and delete the StatefulSet without its pods (%s && %s). "+
-		"Once PVC %s is bound to that volume, set spec.paused to false.", n.Pod(ordinal), volume, why,
-		shell.Command("kubectl", "annotate", "-n", namespace, set, v1alpha1.AnnotationSkipProtection+"=true", "--overwrite"),
-		shell.Command("kubectl", "delete", "-n", namespace, set, "--cascade=orphan"), n.PVC(ordinal))
+	orphan := shell.Command("kubectl", "annotate", "-n", namespace, set, v1alpha1.AnnotationSkipProtection+"=true", "--overwrite") +
+		" && " + shell.Command("kubectl", "delete", "-n", namespace, set, "--cascade=orphan")
+	return v1alpha1.Problem{
+		Cause: fmt.Sprintf("The data of %s is safe in PersistentVolume %s, but the StatefulSet's PVC cannot get that volume, which %s.",
+			n.Pod(ordinal), volume, why),
+		Steps: []v1alpha1.ProblemStep{
+			{Text: "Set spec.paused to true"},
+			{Text: "Delete the StatefulSet without its pods", Command: orphan},
+			{Text: "Once PVC " + n.PVC(ordinal) + " is bound to that volume, set spec.paused to false"},
+		},
+	}
 }
 
 func (r *Reconciler) createPVCFor(ctx context.Context, volume *corev1.PersistentVolume, ordinal int) error {

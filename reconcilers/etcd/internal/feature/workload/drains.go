@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"fmt"
 
 	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,15 +27,22 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	override := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")
 	switch hasBudget := desired.WantsPDB(s) && s.Replicas() > 0; {
 	case hasBudget && found.DataDisputed:
-		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, fmt.Sprintf(
-			"Node drains wait until the members have the same data, because a member that is away for long receives the leader's data. "+
-				"To let one pod go although it may have the only good copy, run %q with the pod's name. "+
-				"The drain then continues if the other members keep a quorum. Otherwise you have to delete that pod.", override))
+		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, r.Out.Explain(v1alpha1.Problem{
+			Cause: "Node drains wait until the members have the same data, because a member that is away for long receives the leader's data.",
+			Steps: []v1alpha1.ProblemStep{
+				{Text: "To let one pod go although it may have the only good copy, run this with the pod's name", Command: override},
+				{Text: "The drain then continues if the other members keep a quorum. Otherwise you have to delete that pod"},
+			},
+		}))
 	case hasBudget && desired.DrainsWaitForOtherSide(s):
-		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonClusterShared, fmt.Sprintf(
-			"Node drains wait, because voters in status.foreignMembers are down or cannot be checked, so the quorum needs all available "+
-				"members of this Etcd. Repair those voters, or finish or cancel the migration. "+
-				"To let one pod go although the cluster may lose its quorum, run %q with the pod's name.", override))
+		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonClusterShared, r.Out.Explain(v1alpha1.Problem{
+			Cause: "Node drains wait, because voters in status.foreignMembers are down or cannot be checked, " +
+				"so the quorum needs all available members of this Etcd.",
+			Steps: []v1alpha1.ProblemStep{
+				{Text: "Repair those voters, or finish or cancel the migration"},
+				{Text: "To let one pod go although the cluster may lose its quorum, run this with the pod's name", Command: override},
+			},
+		}))
 	default:
 		r.Out.RemoveConditions(v1alpha1.ConditionDrainsBlocked)
 	}
