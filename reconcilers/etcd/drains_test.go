@@ -104,7 +104,7 @@ func TestOverwriteIsReportedUntilItIsAcknowledged(t *testing.T) {
 			l.wantNotTrue(v1alpha1.ConditionReady)
 
 			checkProblems(t, l.etcd(), "kubectl annotate --overwrite", "may be the wrong one")
-			l.annotateAsAdvised("Acknowledge the loss")
+			l.annotateAsAdvised("acknowledge the loss")
 			l.passFor(time.Minute)
 			l.wantReady()
 		})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/testing/edits"
+	"github.com/quorate/quorate/internal/testing/statusscreen"
 )
 
 // versionedLists gives each list the revision of the API server.
@@ -123,6 +125,11 @@ func TestKubernetesRevertsAScaleOut(t *testing.T) {
 			l.reconcileRestore(time.Minute)
 			l.r.Client = l.apiStore
 			l.wantHeldFor("before a scale-out", fmt.Sprint("kubectl scale -n plant etcd/main --replicas=", c.to))
+			screen := statusScreen(l.etcd())
+			changes := slices.DeleteFunc(statusscreen.Commands(screen), func(c string) bool { return strings.HasPrefix(c, "kubectl get ") })
+			if !strings.HasPrefix(changes[0], "kubectl scale ") {
+				t.Errorf("the first change does not bring the voters back:\n%s", screen)
+			}
 
 			if c.hasVolumes {
 				for _, claim := range claims {

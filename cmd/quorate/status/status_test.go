@@ -235,32 +235,33 @@ func TestCommandOfAnActivityHasItsOwnRow(t *testing.T) {
 	e := healthyEtcd("orders")
 	e.Status.Problems = []v1alpha1.Problem{p}
 	e.Status.LastOperation = &v1alpha1.LastOperation{State: v1alpha1.StateRequeue, Description: p.Message}
-	statusscreen.Check(t, serving(e).run(t, 0, "orders"), command, p.Cause, "Otherwise wait")
+	output := serving(e).run(t, 0, "orders")
+	if statusscreen.Check(t, output, command, p.Cause, "Otherwise wait"); strings.Contains(output, "(2)") {
+		t.Errorf("the activity is not printed from its parts:\n%s", output)
+	}
 }
 
 func TestWrappedCommandsCanBePasted(t *testing.T) {
-	for step, want := range map[v1alpha1.ProblemStep][]string{
-		{Text: "Raise it", Command: `kubectl patch -n shop etcd/orders -p '{"a": "b). and c'\''d"}'`}: {
-			"Raise it:", `  kubectl patch -n shop etcd/orders \`, `    -p '{"a": "b). and c'\''d"}'`,
+	for message, want := range map[string][]string{
+		`Raise it (kubectl patch -n shop etcd/orders -p '{"a": "b). and c'\''d"}'). Then wait.`: {
+			"Raise it:", `  kubectl patch -n shop etcd/orders \`, `    -p '{"a": "b). and c'\''d"}'`, "Then wait.",
 		},
-		{Text: "Run", Command: "quorate restore etcd names -n in --without names-1 --follow"}: {
+		"Run: quorate restore etcd names -n in --without names-1 --follow": {
 			"Run:", `  quorate restore etcd names -n in \`, "    --without names-1 --follow",
 		},
-		// These texts do not say where their commands end.
-		{Text: `The volume is too small for the restore. Raise it (kubectl patch -n shop etcd/orders -p '{"a": "b"}'). Then wait.`}: {
-			"The volume is too small for the restore.", "Raise it", `(kubectl patch -n shop etcd/orders -p '{"a": "b"}'). Then wait.`,
+		"To check, run quorate backup now a -n b.":  {"To check, run:", "  quorate backup now a -n b"},
+		`Run "quorate backup diff a -n b".`:         {"Run:", "  quorate backup diff a -n b"},
+		"Run `talosctl -n a reset`. Wait.":          {"Run:", "  talosctl -n a reset", "Wait."},
+		"Do it (kubectl a && kubectl b), and wait.": {"Do it:", "  kubectl a && kubectl b", "and wait."},
+		"If they are gone for good, run etcdctl member remove for each of them.": {
+			"If they are gone for good, run", "etcdctl member remove for each of them.",
 		},
-		{Text: "Resume it with: quorate restore etcd names -n in --without names-1"}: {
-			"Resume it with:", `  quorate restore etcd names -n in \`, "    --without names-1",
-		},
-		{Text: "Run: kubectl delete pods -n a --all if the pod's node is gone"}: {"Run:", "kubectl delete pods -n a --all if the pod's node is gone"},
-		{Text: "quorate restore etcd names -n in --without names-1"}:            {"quorate restore etcd names -n in --without names-1"},
-		{Text: "Run kubectl get pods -n a to see them."}:                        {"Run kubectl get pods -n a to see them."},
-		{Text: "If they are gone for good, run etcdctl member remove, or pass --without for each."}: {
-			"If they are gone for good, run etcdctl", "member remove, or pass --without for", "each.",
-		},
+		"Run kubectl get pods -n a to see them.": {"Run kubectl get pods -n a to see them."},
+		// Half a command must not look like a whole one.
+		"Run: kubectl delete pods -n a -l b!=c": {"Run: kubectl delete pods -n a -l b!=c"},
+		"Run: kubectl delete pods -n a $NAME":   {"Run: kubectl delete pods -n a $NAME"},
 	} {
-		if got := terminal.Wrap(step, 40); !slices.Equal(got, want) {
+		if got := terminal.WrapMessage(message, 40); !slices.Equal(got, want) {
 			t.Errorf("got  %q\nwant %q", got, want)
 		}
 	}

@@ -73,6 +73,11 @@ func attentionItems(o client.Object, all []metav1.Condition) (out []Item) {
 	if isHeld {
 		held := HeldItem(o.GetName(), operate.ReleaseEffect(o))
 		held.Object, held.steps = o, conditions.Run("To release it, run", commandFor(o, "quorate", "operation", "release"))
+		for _, c := range all { // The controller may know a step that loses less than the release.
+			if steps := conditions.FindProblem(problemsOf(o), c.Message).Steps; c.Reason == v1alpha1.ReasonHeldByRestore && len(steps) > 0 {
+				held.steps = steps
+			}
+		}
 		out = append(out, held)
 	}
 	for _, c := range all {

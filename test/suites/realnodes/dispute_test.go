@@ -79,7 +79,7 @@ spec: {etcdRef: {name: journal}, schedule: "@weekly", `+strings.Replace(store, "
 	kubectl(t, "uncordon", nodes[1])
 	awaitStatus(t, e, limit, "ERR_DATA_OVERWRITTEN")
 	wantDifference("^List the keys that differ.*for the disagreement at")
-	typeLine(t, printedCommand(t, e, "Acknowledge the loss"))
+	typeLine(t, printedCommand(t, e, "acknowledge the loss"))
 	must(t, e.WaitSettled(within(t, limit), 5))
 	kubectl(t, "wait", "--for=jsonpath={.status.disruptionsAllowed}=2", "--timeout=1m", "pdb/"+e.Name)
 }

@@ -55,7 +55,7 @@ func TestCopyOfWrongDataDoesNotOutvote(t *testing.T) {
 	kubectl(t, "patch", "etcd", e.Name, "--type=merge", "-p", `{"spec":{"paused":false}}`)
 
 	// The command for the good member comes alone, and that for the other two together.
-	choice := regexp.MustCompile(`of ` + good.Name + `, run "kubectl ([^"]+)"`)
+	choice := regexp.MustCompile(`data of ` + good.Name + ` \(kubectl ([^)]+)\)`)
 	var command []string
 	must(t, cluster.Until(within(t, limit), "the status to ask which data to keep", func(ctx context.Context) error {
 		got, err := e.Get(ctx)

@@ -52,29 +52,30 @@ func hasStepsOf(earlier, p report.Problem) bool {
 }
 
 func hasCommand(p v1alpha1.Problem) bool {
-	return invocation.MatchString(p.Cause) || slices.ContainsFunc(p.Steps, func(step v1alpha1.ProblemStep) bool { return step.Command != "" })
+	_, isInCause := wrapMessage(p.Cause, Width)
+	return isInCause || slices.ContainsFunc(p.Steps, func(step v1alpha1.ProblemStep) bool { return step.Command != "" })
 }
 
 // problemBody returns the cause and the numbered steps. The detail and the risk accompany the
 // cause if they fit into the rows that may precede the first step, and otherwise follow the steps.
 func problemBody(p v1alpha1.Problem, lead, width int) []string {
 	above := v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail}
-	fits := func() bool { return len(wrapText(conditions.Describe(above), width)) <= lead }
+	fits := func() bool { return len(WrapMessage(conditions.Describe(above), width)) <= lead }
 	var below []string
 	if p.Detail != "" && !fits() {
 		above.Cause, above.Detail = conditions.WithPeriod(p.Cause), ""
-		below = wrapText("Details: "+p.Detail, width)
+		below = WrapMessage("Details: "+conditions.WithPeriod(p.Detail), width)
 	}
 	if above.Risk = p.Risk; p.Risk != "" && !fits() {
-		above.Risk, below = "", append(below, wrapText("At risk: "+p.Risk, width)...)
+		above.Risk, below = "", append(below, screen.Wrap(sanitize("At risk: "+p.Risk), "", width)...)
 	}
-	rows := wrapText(conditions.Describe(above), width)
+	rows := WrapMessage(conditions.Describe(above), width)
 	for i, step := range p.Steps {
 		label := fmt.Sprintf("%d. ", i+1)
 		if step.Command == "" {
 			step.Text = conditions.WithPeriod(step.Text)
 		}
-		for _, row := range Wrap(step, width-len(label)) {
+		for _, row := range wrapStep(step, width-len(label)) {
 			rows, label = append(rows, label+row), strings.Repeat(" ", len(label))
 		}
 	}

@@ -29,7 +29,7 @@ func Screen(c report.Cluster, manager report.Manager, width int) string {
 	rows := screen.Wrap(sanitize(fmt.Sprintf("%s %s/%s: %s", c.Kind, c.Namespace, c.Name, c.Label)), "  ", width)
 	fact := func(label string, steps ...v1alpha1.ProblemStep) {
 		for _, step := range steps {
-			for _, row := range Wrap(step, width-labelWidth) {
+			for _, row := range wrapStep(step, width-labelWidth) {
 				rows, label = append(rows, fmt.Sprintf("%-*s%s", labelWidth, label, row)), ""
 			}
 		}

@@ -10,41 +10,93 @@ import (
 	"github.com/quorate/quorate/internal/base/screen"
 )
 
+// argument matches one argument as shell.Command writes it. A plain argument does not end with the punctuation of its sentence.
+const argument = `(?:[\w@%+=:,./-]*[\w@%+=/-]|'[^']*'(?:\\''[^']*')*|&&)`
+
 var (
-	// arguments matches one argument as shell.Command writes it.
-	arguments = regexp.MustCompile(`(?:\\'|'[^']*'|[^ '])+`)
-	// invocation matches the word in which a command with a flag begins.
-	invocation = regexp.MustCompile(`[^ ]*\b(?:kubectl|quorate|talosctl|etcdctl)(?: [^ ]*[^ .,;])* -`)
+	arguments = regexp.MustCompile(argument)
+	// clause matches from the name of a program to the end of its clause, with the brackets or quotes around it and the punctuation after it.
+	clause = regexp.MustCompile("(?:^| )([(\"`]?)((?:kubectl|quorate|talosctl|etcdctl)(?: " + argument + ")+)([)\"`]?)[.,;]?")
+	// prose matches the words with which a sentence goes on after a command that nothing delimits.
+	prose = regexp.MustCompile(` (and|or|to|if|for|with|then|before|after|again|instead|shows|lists|names|on|in|as|is)( |$)`)
 )
 
 // glue stands for a space at which no row may end. The screen never shows this character, so a sanitized text has none.
 const glue = "\x00"
 
-// Wrap breaks a step into rows of at most width characters. Its command, if it has one, gets rows of its own, which
+// Wrap breaks a text into rows of at most width characters. Its command, if it has one, gets rows of its own, which
 // backslashes continue. No word is broken.
 func Wrap(step v1alpha1.ProblemStep, width int) []string {
 	if step.Command == "" {
-		return wrapText(step.Text, width)
+		return screen.Wrap(sanitize(step.Text), "", width)
 	}
-	return append(wrapText(step.Text+":", width), wrapCommand(sanitize(step.Command), width)...)
+	return append(screen.Wrap(sanitize(step.Text+":"), "", width), wrapCommand(sanitize(step.Command), width)...)
 }
 
-// wrapText is for a text that may have a command but no parts, such as a message of an older manager, or the failure in a
-// restore's marker. A plain line break would make a pasted command do something else, so none follows the command's start.
-func wrapText(text string, width int) []string {
-	text = sanitize(text)
-	at := invocation.FindStringIndex(text)
-	if at == nil || utf8.RuneCountInString(text) <= width {
-		return screen.Wrap(text, "", width)
+// wrapStep is Wrap for a step whose text may be from a status.
+func wrapStep(step v1alpha1.ProblemStep, width int) []string {
+	if step.Command == "" {
+		return WrapMessage(step.Text, width)
 	}
-	before, rest := strings.TrimSpace(text[:at[0]]), text[at[0]:]
-	switch {
-	case before == "":
-		return []string{rest}
-	case strings.HasSuffix(before, ":") && !strings.HasSuffix(rest, ".") && strings.Join(arguments.FindAllString(rest, -1), " ") == rest:
-		return append(screen.Wrap(before, "", width), wrapCommand(rest, width)...)
+	return Wrap(step, width)
+}
+
+// WrapMessage is Wrap for a text from a status that does not say what its commands are, such as any message of an older manager.
+// A line break would make a pasted command do something else, so it finds them. A complete command gets rows of its own, and
+// any other stays on one row of its sentence.
+func WrapMessage(message string, width int) []string {
+	rows, _ := wrapMessage(message, width)
+	return rows
+}
+
+// wrapMessage also reports whether the message has a complete command.
+func wrapMessage(message string, width int) (rows []string, hasCommand bool) {
+	var text string
+	flush := func() {
+		if text = strings.TrimSpace(text); text != "" {
+			for _, row := range screen.Wrap(text, "", width) {
+				rows = append(rows, strings.ReplaceAll(row, glue, " "))
+			}
+		}
+		text = ""
 	}
-	return append(screen.Wrap(before, "", width), rest)
+	for rest := sanitize(message); rest != ""; {
+		at := clause.FindStringSubmatchIndex(rest)
+		if at == nil {
+			text += rest
+			break
+		}
+		before, command, after := rest[:at[0]], rest[at[4]:at[5]], rest[at[1]:]
+		isOpened, isClosed := at[2] < at[3], at[6] < at[7]
+		isDelimited := isOpened == isClosed && (after == "" || after[0] == ' ' && at[5] < at[1])
+		// A command with a namespace or a node was written for this cluster. Any other may only be mentioned.
+		isMeant := isOpened || strings.HasSuffix(before, ":") || strings.Contains(command, " -n ")
+		if end := proseAfter(command); end < len(command) || !isDelimited || !isMeant {
+			text += rest[:at[4]] + strings.ReplaceAll(command[:end], " ", glue)
+			rest = rest[at[4]+end:]
+			continue
+		}
+		if text += strings.TrimSuffix(before, ":"); text != "" {
+			text += ":"
+		}
+		flush()
+		rows, hasCommand, rest = append(rows, wrapCommand(command, width)...), true, after
+	}
+	flush()
+	return rows, hasCommand
+}
+
+// proseAfter returns where a command ends and its sentence goes on. The search begins after the namespace and the last quoted
+// argument, because a name may be any word.
+func proseAfter(command string) int {
+	start := max(0, strings.LastIndex(command, "'"))
+	if i := strings.Index(command, " -n "); i >= 0 {
+		start = max(start, i+len(" -n "))
+	}
+	if at := prose.FindStringIndex(command[start:]); at != nil {
+		return start + at[0]
+	}
+	return len(command)
 }
 
 // wrapCommand indents a command, and breaks it between its arguments, but not between a flag and its value.

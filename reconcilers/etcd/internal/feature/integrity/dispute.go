@@ -47,7 +47,7 @@ func choiceProblem(s *state.Observed) v1alpha1.Problem {
 	p := v1alpha1.Problem{
 		Cause: "The members have different data, and no majority of independent copies agrees.",
 		Risk:  "Quorate adds, restarts and replaces no member until you choose the data to keep.",
-		Steps: conditions.Do("Find out which version is right. With a backup, the condition VersionsSaved has a command for that"),
+		Steps: conditions.Do("Find out which version is right. With a backup, the condition VersionsSaved says how"),
 	}
 	conjunction := "Either" // The steps are alternatives, which their numbers do not show.
 	for _, group := range s.Etcd.Status.Repair.DataGroups {

@@ -100,7 +100,7 @@ func (r *Reconciler) ReportOverwrite(context.Context) error {
 		Cause: "The members were found to have different data " + loss,
 		Risk:  "The data that is left may be the wrong one.",
 		Steps: append(conditions.Do("Check the data, and restore a snapshot if it is wrong"),
-			conditions.Run("Acknowledge the loss", acknowledge)...),
+			conditions.Run("Only if the data is right, acknowledge the loss, after which backups delete old snapshots again", acknowledge)...),
 	}))
 	return nil
 }

@@ -53,7 +53,9 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 		// Nobody has asked for this restart, so waiting for it leaves the Etcd Ready. A full database cannot wait.
 		obstacle := r.Act.RestartObstacle(ctx, pod)
 		if online = obstacle != nil; online && !full {
-			r.Out.SetActivity("A defragmentation is due. " + obstacle.Text)
+			p := conditions.FindProblem(r.Out.Problems, obstacle.Text)
+			p.Cause = "A defragmentation is due. " + p.Cause
+			r.Out.SetActivity(r.Out.Explain(p))
 			return nil
 		}
 	}

@@ -94,12 +94,12 @@ func lostVotersProblem(s *state.Observed, ordinals []int) v1alpha1.Problem {
 	p := v1alpha1.Problem{
 		Cause: "The cluster has voters without a pod (" + strings.Join(names, ", ") + "), " +
 			"probably because Kubernetes was restored to a time before a scale-out.",
-		Steps: conditions.Run("To bring them back, recreate their PVCs if their volumes still exist, and run", scale),
+		Steps: conditions.Run("To bring them back, recreate their PVCs if their volumes still exist, and scale out", scale),
 	}
 	if s.View == nil {
 		p.Risk = "The cluster has no quorum without them."
 	} else {
-		p.Steps = append(p.Steps, conditions.Run("To remove them instead, run", releaseCommand(s))...)
+		p.Steps = append(p.Steps, conditions.Run("To remove them and their PVCs instead, release the Etcd", releaseCommand(s))...)
 	}
 	return p
 }

@@ -5,9 +5,7 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -75,7 +73,7 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	case next >= 0:
 		return r.announceRestart(s.Pod(next), action.DeletePod(ctx, s.Pod(next)))
 	case awaited != "":
-		r.Out.SetActivity(awaitedMessage(s, awaited))
+		r.Out.SetActivity(r.Out.Explain(awaitedProblem(s, awaited)))
 		return nil
 	case nextWithOldTokenKey(s, states) >= 0:
 		return r.restartPod(ctx, action, s.Pod(nextWithOldTokenKey(s, states)))
@@ -182,14 +180,19 @@ func (r *Reconciler) awaitLastPod(name string) {
 	}
 }
 
-func awaitedMessage(s *state.Observed, name string) string {
+func awaitedProblem(s *state.Observed, name string) v1alpha1.Problem {
 	ordinal, _ := s.Names.Ordinal(name)
-	disk := ""
-	if pod := s.Pod(ordinal); pod != nil && diagnose.EtcdCrash(s, pod) != "" && diagnose.MayBeDamaged(pod) && s.CanSpare(ordinal) && diagnose.ReplaceHold(s, ordinal) == "" {
-		disk = "; if the member's disk is damaged, replace the member: " + diagnose.ReplaceCommand(s.Names, ordinal)
+	p := v1alpha1.Problem{
+		Cause: conditions.WithPeriod("The rolling update is waiting for pod " + name + diagnose.ProblemSuffix(s, ordinal)),
+		Risk:  "No other pod is updated until this pod is ready.",
+		Steps: conditions.Do("If the change is faulty, correct it"),
 	}
-	return fmt.Sprintf("The rolling update is waiting for pod %s%s. No other pod is updated until this pod is ready. If the change is faulty, correct it%s.",
-		name, strings.TrimSuffix(diagnose.ProblemSuffix(s, ordinal), "."), disk)
+	pod := s.Pod(ordinal)
+	mayBeDamaged := pod != nil && diagnose.EtcdCrash(s, pod) != "" && diagnose.MayBeDamaged(pod)
+	if mayBeDamaged && s.CanSpare(ordinal) && diagnose.ReplaceHold(s, ordinal) == "" {
+		p.Steps = append(p.Steps, conditions.Run("If the member's disk is damaged, replace the member", diagnose.ReplaceCommand(s.Names, ordinal))...)
+	}
+	return p
 }
 
 // RecordTrustedCAs sets status.trusted once every member serves with the current CAs.

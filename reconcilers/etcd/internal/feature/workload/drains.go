@@ -30,8 +30,12 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, r.Out.Explain(v1alpha1.Problem{
 			Cause: "Node drains wait until the members have the same data, because a member that is away for long receives the leader's data.",
 			Steps: []v1alpha1.ProblemStep{
-				{Text: "To let one pod go although it may have the only good copy, run this with the pod's name", Command: override},
-				{Text: "The drain then continues if the other members keep a quorum. Otherwise you have to delete that pod"},
+				{Text: "Choose the data to keep, as the error " + string(v1alpha1.ErrDataMismatch) + " describes"},
+				{
+					Text: "Only if a drain cannot wait, run this with the name of a pod, although it may have the only good copy. " +
+						"If the quorum needs that pod, you also have to delete it",
+					Command: override,
+				},
 			},
 		}))
 	case hasBudget && desired.DrainsWaitForOtherSide(s):
