@@ -184,6 +184,11 @@ func (s *script) awaitRestored(ctx context.Context, ordinal int) error {
 // its log. The members have started together, so they have shared the cores. The election is not included.
 func (s *script) opening(ctx context.Context) (longest float64, _ error) {
 	for ordinal := range 3 {
+		// A member can serve before its kubelet reports the container, whose log is unavailable until then.
+		const started = `--for=jsonpath={.status.containerStatuses[?(@.name=="etcd")].started}=true`
+		if err := s.nodes.Run(ctx, "", "wait", started, "--timeout=2m", "pod/"+s.pod(ordinal)); err != nil {
+			return 0, err
+		}
 		log, err := s.nodes.Kubectl(ctx, "", "logs", "--container=etcd", s.pod(ordinal))
 		if err != nil {
 			return 0, err
