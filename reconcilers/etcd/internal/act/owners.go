@@ -45,7 +45,9 @@ func (a *Actor) OrphanStatefulSet(ctx context.Context) (isDeleted bool, _ error)
 	// This check cannot be waived, because a restart of the pods ends the wait, and nothing urgent depends on it.
 	cause := a.findCause(&a.memory.lastUpdateFailure, "orphan the pods", "", func() error { return a.checkPodUpdates(ctx, a.state.Pods) })
 	if cause != "" {
-		alternative := v1alpha1.ProblemStep{Text: "Or restart the pods one at a time if new pods comply with it", Command: restartCommand(a.state)}
+		alternative := v1alpha1.ProblemStep{
+			Text: "Or restart the pods one at a time if new pods comply with it", Command: restartCommand(a.state),
+		}
 		if len(diagnose.Outdated(diagnose.PodStates(a.state))) > 0 {
 			alternative = v1alpha1.ProblemStep{Text: "Or wait for the rolling update, whose new pods may comply with it"}
 		}

@@ -190,7 +190,8 @@ func awaitedProblem(s *state.Observed, name string) v1alpha1.Problem {
 	pod := s.Pod(ordinal)
 	mayBeDamaged := pod != nil && diagnose.EtcdCrash(s, pod) != "" && diagnose.MayBeDamaged(pod)
 	if mayBeDamaged && s.CanSpare(ordinal) && diagnose.ReplaceHold(s, ordinal) == "" {
-		p.Steps = append(p.Steps, conditions.Run("If the member's disk is damaged, replace the member", diagnose.ReplaceCommand(s.Names, ordinal))...)
+		replace := diagnose.ReplaceCommand(s.Names, ordinal)
+		p.Steps = append(p.Steps, conditions.Run("If the member's disk is damaged, replace the member", replace)...)
 	}
 	return p
 }
