@@ -97,7 +97,7 @@ func (r *Reconciler) CompareData(ctx context.Context) error {
 	return nil
 }
 
-// whilePaused is needed because the agents learn of a finding from their ConfigMap, which a paused Etcd leaves as it is.
+// A pause is a risk because the agents learn of a finding from their ConfigMap, which a paused Etcd leaves as it is.
 const (
 	pausedRisk = "While spec.paused is true, Quorate takes no member with wrong data out of the Service, " +
 		"and does not keep a joining member from copying that data."
