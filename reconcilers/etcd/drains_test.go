@@ -64,6 +64,20 @@ func TestBudgetAllowsNoEvictionDuringADispute(t *testing.T) {
 	}
 }
 
+func TestDataIsChosenOnlyOnce(t *testing.T) {
+	l, _ := withWrongMajority(t)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true }) // The other members are not replaced yet.
+	l.passFor(checkInterval)
+	l.wantStatus("Choose the data to keep")
+	l.choose("main-1")
+	l.passFor(time.Minute)
+	l.wantStatus("Node drains wait")
+	blocked := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionDrainsBlocked)
+	if strings.Contains(blocked.Message, "Choose") {
+		t.Errorf("the condition asks for a choice that was made: %s", blocked.Message)
+	}
+}
+
 func TestDisputeWithoutABudgetWarnsOfDrains(t *testing.T) {
 	l, _ := withWrongMajority(t)
 	l.edit(func(s *v1alpha1.EtcdSpec) { s.PodDisruptionBudget = v1alpha1.BudgetDisabled })

@@ -160,8 +160,11 @@ func votersRemedy(s *state.Observed, ordinal int) steps {
 // restartHold replaces the advice to stop a member while that could overwrite the only good copy, or cost the quorum.
 // Otherwise it is empty.
 func restartHold(s *state.Observed, ordinal int) string {
-	if s.Etcd.Status.Repair.DataDisputed {
+	if s.AwaitsDataChoice() {
 		return "Choose the data to keep first, and do not stop the member until all members have the same data"
+	}
+	if s.Etcd.Status.Repair.DataDisputed {
+		return "Do not stop the member until all members have the same data"
 	}
 	if m, listed := s.Member(ordinal); listed {
 		if safe, why := guard.MayRestart(s.View.Members, m.ID); !safe {

@@ -96,6 +96,17 @@ func copiedVolumeRemedy(s *state.Observed, ordinal int) string {
 	return describeSteps(PodProblem(s, pod).Steps)
 }
 
+func TestRestartHoldAsksForNoSecondChoice(t *testing.T) {
+	s := migrationSource()
+	s.Etcd.Status.Repair.DataDisputed = true
+	s.Etcd.Status.Repair.DataGroups = []v1alpha1.DataGroup{{Members: []v1alpha1.HexID{"a"}}, {Members: []v1alpha1.HexID{"b"}}}
+	_, choice, _ := strings.Cut(guard.TrustCommand(s.Etcd, "a"), v1alpha1.AnnotationTrustMember+"=")
+	s.Etcd.Annotations = map[string]string{v1alpha1.AnnotationTrustMember: choice}
+	if got, want := restartHold(s, 0), "Do not stop the member until all members have the same data"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestDeletionIsNotAdvisedDuringADispute(t *testing.T) {
 	remedies := map[string]func(*state.Observed, int) string{"another class": howToReplace, "a copied volume": copiedVolumeRemedy}
 	for name, advise := range remedies {

@@ -27,10 +27,14 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	override := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")
 	switch hasBudget := desired.WantsPDB(s) && s.Replicas() > 0; {
 	case hasBudget && found.DataDisputed:
+		first := "Let Quorate replace the members that lack the chosen data"
+		if s.AwaitsDataChoice() {
+			first = "Choose the data to keep"
+		}
 		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, r.Out.Explain(v1alpha1.Problem{
 			Cause: "Node drains wait until the members have the same data, because a member that is away for long receives the leader's data.",
 			Steps: []v1alpha1.ProblemStep{
-				{Text: "Choose the data to keep, as the error " + string(v1alpha1.ErrDataMismatch) + " describes"},
+				{Text: first + ", as the error " + string(v1alpha1.ErrDataMismatch) + " describes"},
 				{
 					Text: "Only if a drain cannot wait, run this with the name of a pod, although it may have the only good copy. " +
 						"If the quorum needs that pod, you also have to delete it",
