@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
@@ -66,19 +67,38 @@ func TestLargeForeignObjects(t *testing.T) {
 			}
 			must(t, group.Wait())
 			awaitReconcile(t, api, "second")
-			grown := memory(t, w.Managers()[0].PID(), "RssAnon:") - before
+			grown := lastingGrowth(t, w.Managers()[0].PID(), before, allowed)
+			atMost := peak(t, w.Managers()[0].PID())
 
 			must(t, w.Managers()[0].Stop())
 			w.SetManagers()
 			must(t, w.StartManagers(t.Context()))
 			awaitReconcile(t, api, "third")
 			atStart := peak(t, w.Managers()[0].PID())
-			t.Logf("the manager grew by %d MiB from %d MiB; a new one had at most %d MiB", grown>>20, before>>20, atStart>>20)
-			if grown >= allowed || atStart > limit {
+			t.Logf("the manager grew by %d MiB from %d MiB, and had at most %d MiB; a new one had at most %d MiB",
+				grown>>20, before>>20, atMost>>20, atStart>>20)
+			if grown >= allowed || max(atMost, atStart) > limit {
 				t.Errorf("want less than %d MiB of growth, and at most %d MiB", allowed>>20, limit>>20)
 			}
 		})
 	}
+}
+
+// lastingGrowth returns how far a process's memory is above before, and gives the process time to get below allowed.
+// Decoding the objects makes three times their size in garbage, and how much of that is still resident depends on the last collection.
+// An idle Go process collects every two minutes.
+func lastingGrowth(t *testing.T, pid, before, allowed int) (grown int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	t.Logf("with its garbage, the manager grew by %d MiB", (memory(t, pid, "RssAnon:")-before)>>20)
+	_ = cluster.UntilStable(ctx, "a garbage collection", func(context.Context) error { // The caller checks the last value.
+		if grown = memory(t, pid, "RssAnon:") - before; grown >= allowed {
+			return errors.New("the memory is still resident")
+		}
+		return nil
+	})
+	return grown
 }
 
 // awaitReconcile proves that the manager leads, and that its caches have synced.
