@@ -14,7 +14,8 @@ import (
 const argument = `(?:[\w@%+=:,./-]*[\w@%+=/-]|'[^']*'(?:\\''[^']*')*|&&)`
 
 var (
-	arguments = regexp.MustCompile(argument)
+	// arguments splits a command whose end is known, so an argument keeps the punctuation at its end.
+	arguments = regexp.MustCompile(`(?:\\'|'[^']*'|[^ '])+`)
 	// clause matches from the name of a program to the end of its clause, with the brackets or quotes around it and the punctuation after it.
 	clause = regexp.MustCompile("(?:^| )([(\"`]?)((?:kubectl|quorate|talosctl|etcdctl)(?: " + argument + ")+)([)\"`]?)[.,;]?")
 	// prose matches the words with which a sentence goes on after a command that nothing delimits.
