@@ -47,6 +47,7 @@ func TestBudgetAllowsNoEvictionDuringADispute(t *testing.T) {
 			l.passFor(checkInterval)
 			l.wantBudget(3)
 			l.wantStatus("Node drains wait", "kubectl annotate -n plant pod/NAME quorate.dev/skip-protection=true")
+			l.wantStatus("deleting the pod loses the quorum")
 
 			for _, ordinal := range []int{1, 2} { // The quorum can spare only the first.
 				metav1.SetMetaDataAnnotation(&l.pod(ordinal).ObjectMeta, v1alpha1.AnnotationSkipProtection, "true")
@@ -75,6 +76,19 @@ func TestDataIsChosenOnlyOnce(t *testing.T) {
 	blocked := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionDrainsBlocked)
 	if strings.Contains(blocked.Message, "Choose") {
 		t.Errorf("the condition asks for a choice that was made: %s", blocked.Message)
+	}
+}
+
+// Without a member list, the status has no ERR_DATA_MISMATCH to which a step could refer.
+func TestBlockedDrainAsksForTheQuorumFirst(t *testing.T) {
+	l, _ := withWrongMajority(t)
+	l.passFor(checkInterval)
+	l.stopNode(0)
+	l.stopNode(1)
+	l.passFor(time.Minute)
+	blocked := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionDrainsBlocked)
+	if blocked == nil || !strings.Contains(blocked.Message, "(1) Bring the quorum back first.") {
+		t.Errorf("want the quorum as the first step of DrainsBlocked, got %v", blocked)
 	}
 }
 

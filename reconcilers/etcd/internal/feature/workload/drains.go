@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // HoldDrains applies the PDB after the members' data was compared, and reports whether drains wait. It also runs when Sync
@@ -27,17 +28,13 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	override := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")
 	switch hasBudget := desired.WantsPDB(s) && s.Replicas() > 0; {
 	case hasBudget && found.DataDisputed:
-		first := "Let Quorate replace the members that lack the chosen data"
-		if s.AwaitsDataChoice() {
-			first = "Choose the data to keep"
-		}
 		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, r.Out.Explain(v1alpha1.Problem{
 			Cause: "Node drains wait until the members have the same data, because a member that is away for long receives the leader's data.",
 			Steps: []v1alpha1.ProblemStep{
-				{Text: first + ", as the error " + string(v1alpha1.ErrDataMismatch) + " describes"},
+				{Text: stepToEndDispute(s)},
 				{
 					Text: "Only if a drain cannot wait, run this with the name of a pod, although it may have the only good copy. " +
-						"If the quorum needs that pod, you also have to delete it",
+						"If the quorum needs that pod, the drain still waits, and deleting the pod loses the quorum",
 					Command: override,
 				},
 			},
@@ -55,6 +52,17 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 		r.Out.RemoveConditions(v1alpha1.ConditionDrainsBlocked)
 	}
 	return nil
+}
+
+func stepToEndDispute(s *state.Observed) string {
+	const how = ", as the error " + string(v1alpha1.ErrDataMismatch) + " describes"
+	switch {
+	case s.View == nil: // That error is reported only with a member list.
+		return "Bring the quorum back first"
+	case s.AwaitsDataChoice():
+		return "Choose the data to keep" + how
+	}
+	return "Let Quorate replace the members that lack the chosen data" + how
 }
 
 // isPDBRaised reports whether the PDB keeps more pods than it has to, as after a Terminating PVC has gone. If the cache cannot be read,
