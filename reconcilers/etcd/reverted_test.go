@@ -130,6 +130,9 @@ func TestKubernetesRevertsAScaleOut(t *testing.T) {
 			if !strings.HasPrefix(changes[0], "kubectl scale ") {
 				t.Errorf("the first change does not bring the voters back:\n%s", screen)
 			}
+			if !strings.Contains(screen, "keep the voters without a pod") {
+				t.Errorf("the first step reads as a way to undo the release:\n%s", screen)
+			}
 
 			if c.hasVolumes {
 				for _, claim := range claims {

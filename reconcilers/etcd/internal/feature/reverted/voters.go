@@ -94,12 +94,14 @@ func lostVotersProblem(s *state.Observed, ordinals []int) v1alpha1.Problem {
 	p := v1alpha1.Problem{
 		Cause: "The cluster has voters without a pod (" + strings.Join(names, ", ") + "), " +
 			"probably because Kubernetes was restored to a time before a scale-out.",
-		Steps: conditions.Run("To bring them back, recreate their PVCs if their volumes still exist, and scale out", scale),
 	}
+	// quorate status shows the steps without the cause, so they name the voters themselves.
+	const keep = "keep the voters without a pod: recreate their PVCs if their volumes still exist, and scale out"
 	if s.View == nil {
-		p.Risk = "The cluster has no quorum without them."
+		p.Risk, p.Steps = "The cluster has no quorum without them.", conditions.Run("Before any release, "+keep, scale)
 	} else {
-		p.Steps = append(p.Steps, conditions.Run("To remove them and their PVCs instead, release the Etcd", releaseCommand(s))...)
+		p.Steps = append(conditions.Run("Either "+keep, scale),
+			conditions.Run("Or remove them and their PVCs by releasing the Etcd", releaseCommand(s))...)
 	}
 	return p
 }
