@@ -252,12 +252,17 @@ func imageRemedy(s *state.Observed, container string) string {
 	return "Check " + source + " and spec.pod.imagePullSecrets; the pod's events have the registry's error"
 }
 
-// ProblemSuffix returns the problem of an ordinal's pod after a colon, or is empty.
-func ProblemSuffix(s *state.Observed, ordinal int) string {
+// ProblemText returns the problem of an ordinal's pod, or is empty.
+func ProblemText(s *state.Observed, ordinal int) string {
 	if pod := s.Pod(ordinal); pod != nil {
-		return afterColon(memberProblem(s, pod).Text)
+		return memberProblem(s, pod).Text
 	}
-	return ": pod does not exist" + afterColon(s.PodCreationFailure)
+	return "pod does not exist" + afterColon(s.PodCreationFailure)
+}
+
+// ProblemSuffix returns ProblemText after a colon, or is empty.
+func ProblemSuffix(s *state.Observed, ordinal int) string {
+	return afterColon(ProblemText(s, ordinal))
 }
 
 func afterColon(text string) string {

@@ -183,9 +183,10 @@ func (r *Reconciler) awaitLastPod(name string) {
 func awaitedProblem(s *state.Observed, name string) v1alpha1.Problem {
 	ordinal, _ := s.Names.Ordinal(name)
 	p := v1alpha1.Problem{
-		Cause: conditions.WithPeriod("The rolling update is waiting for pod " + name + diagnose.ProblemSuffix(s, ordinal)),
-		Risk:  "No other pod is updated until this pod is ready.",
-		Steps: conditions.Do("If the change is faulty, correct it"),
+		Cause:  "The rolling update is waiting for pod " + name,
+		Detail: diagnose.ProblemText(s, ordinal),
+		Risk:   "No other pod is updated until this pod is ready.",
+		Steps:  conditions.Do("If the change is faulty, correct it"),
 	}
 	pod := s.Pod(ordinal)
 	mayBeDamaged := pod != nil && diagnose.EtcdCrash(s, pod) != "" && diagnose.MayBeDamaged(pod)

@@ -3,7 +3,10 @@ package rollout
 import (
 	"testing"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // The first pod with a template proves it; until then nobody else is restarted for it
@@ -86,5 +89,15 @@ func TestNextToTrust(t *testing.T) {
 		if got := nextToTrust(c.states, 10*diagnose.StartTimeout); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
+	}
+}
+
+// Only a detail can be moved below the steps if it is long.
+func TestEvidenceOfTheAwaitedPodIsADetail(t *testing.T) {
+	e := &v1alpha1.Etcd{}
+	e.Name = "main"
+	p := awaitedProblem(&state.Observed{Etcd: e, Names: render.Names{Etcd: e}, PodCreationFailure: "exceeded quota"}, "main-1")
+	if p.Cause != "The rolling update is waiting for pod main-1" || p.Detail != "pod does not exist: exceeded quota" {
+		t.Errorf("got the cause %q and the detail %q", p.Cause, p.Detail)
 	}
 }
