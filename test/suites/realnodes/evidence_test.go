@@ -43,7 +43,10 @@ func TestCopyOfWrongDataDoesNotOutvote(t *testing.T) {
 	must(t, shared.OverwriteValue(wrongVolume, goodValue, wrongValue))
 	// The pause keeps Quorate from replacing the leader until a copy of it votes.
 	kubectl(t, "patch", "etcd", e.Name, "--type=merge", "-p", `{"spec":{"paused":true}}`)
-	kubectl(t, "exec", good.Name, "-c", "etcd", "--", "etcdctl", "member", "remove", string(replaced.ID))
+	// etcd refuses a removal until the members have been connected for five seconds.
+	must(t, cluster.Until(within(t, limit), "etcd to remove a member", func(ctx context.Context) error {
+		return shared.Run(ctx, "", "exec", good.Name, "-c", "etcd", "--", "etcdctl", "member", "remove", string(replaced.ID))
+	}))
 	kubectl(t, "delete", "pvc/data-"+replaced.Name, "pod/"+replaced.Name)
 	must(t, cluster.Until(within(t, limit), "the new member to serve the leader's data", func(ctx context.Context) error {
 		result, err := shared.Kubectl(ctx, "", "exec", replaced.Name, "-c", "etcd", "--", "etcdctl", "get", "canary")
