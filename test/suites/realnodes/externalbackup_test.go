@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/manual"
 	"github.com/quorate/quorate/test/harness/realnode"
@@ -163,7 +165,7 @@ func (e *hostedEtcd) record(t *testing.T) {
 	}
 }
 
-// awaitAdvice returns the command that ends the message of a hold, once the hold has lasted for a time.
+// awaitAdvice returns the first command in the steps of a hold, once the hold has lasted for a time.
 func (e *hostedEtcd) awaitAdvice(t *testing.T, program string, heldFor time.Duration) (command string) {
 	t.Helper()
 	must(t, cluster.UntilStable(within(t, limit), "the hold of "+e.Name, func(ctx context.Context) error {
@@ -172,11 +174,16 @@ func (e *hostedEtcd) awaitAdvice(t *testing.T, program string, heldFor time.Dura
 			return err
 		}
 		c := meta.FindStatusCondition(got.Status.Conditions, v1alpha1.ConditionStalled)
-		if c == nil || c.Reason != v1alpha1.ReasonHeldByRestore || !strings.Contains(c.Message, "run: "+program) || time.Since(c.LastTransitionTime.Time) < heldFor {
+		if c == nil || c.Reason != v1alpha1.ReasonHeldByRestore || time.Since(c.LastTransitionTime.Time) < heldFor {
+			return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))
+		}
+		steps := conditions.FindProblem(got.Status.Problems, c.Message).Steps
+		first := slices.IndexFunc(steps, func(step v1alpha1.ProblemStep) bool { return step.Command != "" })
+		if first < 0 || !strings.HasPrefix(steps[first].Command, program) {
 			return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))
 		}
 		t.Log(realnode.Describe(got))
-		_, command, _ = strings.Cut(c.Message, "run: ")
+		command = steps[first].Command
 		return nil
 	}))
 	return command
