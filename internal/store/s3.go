@@ -109,7 +109,7 @@ func newS3(o Options) (Store, error) {
 	api := s3.New(s3.Options{
 		Region: o.Region, HTTPClient: client, Retryer: o.retryer(), Logger: logging.Nop{},
 		Credentials:                o.credentials(),
-		APIOptions:                 []func(*middleware.Stack) error{withoutAcceptEncoding},
+		APIOptions:                 []func(*middleware.Stack) error{withoutAcceptEncoding, expectContinueOnRetry},
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
 	}, func(s *s3.Options) {

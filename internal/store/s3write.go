@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
@@ -23,6 +24,8 @@ const (
 	maxParts = 10000
 	// abortTimeout bounds the cleaning up after an upload that failed.
 	abortTimeout = time.Minute
+	// longBody is the size, in bytes, from which a store may respond before a request has been sent whole.
+	longBody = 64 << 10
 )
 
 // Put sends a short object at once, and a long one in parts. It does without the SDK's uploader,
@@ -94,6 +97,26 @@ func (b *bucket) addEncryptionHeaders(o *s3.Options) {
 	if key := b.options.KMSKeyID; key != "" {
 		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", key))
 	}
+}
+
+// expectContinueOnRetry has a repeated write wait for the store's consent before it sends a long body. MinIO denies a write
+// early and closes the connection, so a client that is still sending may see a reset instead of the denial. The first attempt
+// does not wait, because that costs a round trip for each part, or seconds behind a proxy that does not relay the consent.
+func expectContinueOnRetry(stack *middleware.Stack) error {
+	isRetry := false // Each call has a stack of its own.
+	return stack.Finalize.Add(middleware.FinalizeMiddlewareFunc("ExpectContinueOnRetry", func(
+		ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler,
+	) (middleware.FinalizeOutput, middleware.Metadata, error) {
+		if request, ok := in.Request.(*smithyhttp.Request); ok {
+			request.Header.Del("Expect") // The SDK sets this header from 2 MiB on, and does not sign it.
+			if isRetry && request.ContentLength >= longBody {
+				request.Header.Set("Expect", "100-continue")
+				request.ProtoMajor, request.ProtoMinor = 1, 1 // net/http does not wait with the SDK's version, which is 0.0.
+			}
+		}
+		isRetry = true
+		return next.HandleFinalize(ctx, in)
+	}), middleware.After)
 }
 
 // orIfAbsent repeats a denied write with If-None-Match. A policy on AWS forbids overwriting by requiring that header.

@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// continueTimeout is how long a request with "Expect: 100-continue" waits before it sends its body anyway.
+const continueTimeout = 3 * time.Second
+
 // HTTPClient names the result of NewHTTPClient. The linter forbids http.Client elsewhere, so that
 // nobody builds one without these limits.
 type HTTPClient = http.Client
@@ -32,7 +35,7 @@ func NewHTTPClient(o HTTPOptions) *HTTPClient {
 		Proxy: o.Proxy, DialContext: Fenced(net.Dialer{Timeout: o.ConnectTimeout}).DialContext,
 		TLSClientConfig: o.TLS.Clone(), TLSHandshakeTimeout: o.ConnectTimeout, ForceAttemptHTTP2: o.IdleTimeout > 0,
 		DisableKeepAlives: o.IdleTimeout == 0, IdleConnTimeout: o.IdleTimeout, MaxIdleConnsPerHost: 4,
-		DisableCompression: true, MaxResponseHeaderBytes: MaxHeader,
+		DisableCompression: true, MaxResponseHeaderBytes: MaxHeader, ExpectContinueTimeout: continueTimeout,
 	}
 	if o.Dialer != nil {
 		transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) { return o.Dialer.Dial(ctx, address) }
