@@ -56,6 +56,21 @@ func TestProblemHasNumberedSteps(t *testing.T) {
 	expect(t, serving(e).run(t, 0, "orders"), "ERR_X) No quorum. The nodes are down. To recover, run: "+command, "!Add nodes")
 }
 
+func TestLongDetailOfRunningWorkFollowsItsSteps(t *testing.T) {
+	for detail, want := range map[string]string{
+		"it is starting":                         "orders-2: it is starting. No other pod is updated. Correct the change",
+		strings.Repeat("etcd has crashed. ", 20): "orders-2. No other pod is updated. Correct the change Details: etcd has",
+	} {
+		e := healthyEtcd("orders")
+		p := conditions.WithMessage(v1alpha1.Problem{
+			Cause: "Waiting for orders-2", Detail: detail, Risk: "No other pod is updated.", Steps: conditions.Do("Correct the change"),
+		})
+		e.Status.Problems = []v1alpha1.Problem{p}
+		e.Status.LastOperation = &v1alpha1.LastOperation{State: v1alpha1.StateProcessing, Description: p.Message}
+		expect(t, serving(e).run(t, 0, "orders"), "Running: Waiting for "+want)
+	}
+}
+
 func TestOverdueRollingUpdateIsAProblem(t *testing.T) {
 	e := healthyEtcd("orders")
 	set(&e.Status.Conditions, "Ready", "False", v1alpha1.ReasonRollingOut, "Waiting for the canary.")

@@ -120,11 +120,18 @@ func clusterOf(s *Summary, manager Manager) Cluster {
 	return c
 }
 
+// maxDetailBeforeSteps is about one row. A longer detail, such as a crash message, would push the steps down the screen.
+const maxDetailBeforeSteps = 90
+
 // partsOf separates the commands of a message from its text, if the status has the message's parts.
 func (c *Summary) partsOf(step v1alpha1.ProblemStep) []v1alpha1.ProblemStep {
 	p := conditions.FindProblem(problemsOf(c.object), step.Text)
 	if len(p.Steps) == 0 {
 		return []v1alpha1.ProblemStep{step}
 	}
-	return append(conditions.Do(conditions.Describe(v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail, Risk: p.Risk})), p.Steps...)
+	lead, below := v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail, Risk: p.Risk}, ""
+	if len(p.Detail) > maxDetailBeforeSteps {
+		lead.Detail, below = "", "Details: "+conditions.WithPeriod(p.Detail)
+	}
+	return slices.Concat(conditions.Do(conditions.Describe(lead)), p.Steps, conditions.Do(below))
 }
