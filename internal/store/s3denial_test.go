@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -41,6 +42,38 @@ func TestDenialIsNotLostWhileTheBodyIsSent(t *testing.T) {
 				t.Errorf("the client sent %d bytes without waiting for the store's consent", n)
 			}
 		})
+	}
+}
+
+// This store has MinIO's policy that requires the encryption headers on each part.
+func TestOnlyRepeatedWritesWaitForConsent(t *testing.T) {
+	received, accepted := make(chan int64, 16), make(chan string, 16)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodPost:
+			fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+		case r.Method != http.MethodPut:
+		case r.Header.Get("X-Amz-Server-Side-Encryption") == "":
+			denyEarly(t, w, r, received)
+		default:
+			_, _ = io.Copy(io.Discard, r.Body)
+			accepted <- r.Header.Get("Expect")
+		}
+	}))
+	defer server.Close()
+	s, err := store.New(store.Options{
+		Endpoint: server.URL, Bucket: "backups", AccessKeyID: "id", SecretAccessKey: "key", Backoff: time.Millisecond,
+		ServerSideEncryption: v1alpha1.EncryptionAES256,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = s.Put(t.Context(), "a", bytes.NewReader(make([]byte, 12<<20))) // This fails at the end, because the server keeps no object.
+	if len(accepted) != 2 {
+		t.Fatalf("the store accepted %d parts, want 2: %v", len(accepted), err)
+	}
+	if expectations := <-accepted + <-accepted; expectations != "" {
+		t.Errorf("a first attempt has the header Expect: %s", expectations)
 	}
 }
 
