@@ -45,7 +45,11 @@ func TestCopyOfWrongDataDoesNotOutvote(t *testing.T) {
 	kubectl(t, "patch", "etcd", e.Name, "--type=merge", "-p", `{"spec":{"paused":true}}`)
 	// etcd refuses a removal until the members have been connected for five seconds.
 	must(t, cluster.Until(within(t, limit), "etcd to remove a member", func(ctx context.Context) error {
-		return shared.Run(ctx, "", "exec", good.Name, "-c", "etcd", "--", "etcdctl", "member", "remove", string(replaced.ID))
+		err := shared.Run(ctx, "", "exec", good.Name, "-c", "etcd", "--", "etcdctl", "member", "remove", string(replaced.ID))
+		if err != nil && strings.Contains(err.Error(), "member not found") { // An earlier attempt lost its response.
+			return nil
+		}
+		return err
 	}))
 	kubectl(t, "delete", "pvc/data-"+replaced.Name, "pod/"+replaced.Name)
 	must(t, cluster.Until(within(t, limit), "the new member to serve the leader's data", func(ctx context.Context) error {
