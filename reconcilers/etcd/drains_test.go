@@ -87,7 +87,7 @@ func TestBlockedDrainAsksForTheQuorumFirst(t *testing.T) {
 	l.stopNode(1)
 	l.passFor(time.Minute)
 	blocked := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionDrainsBlocked)
-	if blocked == nil || !strings.Contains(blocked.Message, "(1) Bring the quorum back first.") {
+	if blocked == nil || !strings.Contains(blocked.Message, "(1) First fix what the condition Quorate reports.") {
 		t.Errorf("want the quorum as the first step of DrainsBlocked, got %v", blocked)
 	}
 }

@@ -155,6 +155,19 @@ func TestKubernetesRevertsAScaleOut(t *testing.T) {
 	}
 }
 
+func TestReleasedEtcdWithoutItsVotersCanStillScaleOut(t *testing.T) {
+	l := settledLife(t, 1)
+	l.withBackup()
+	restore := l.backUpKubernetes()
+	l.mustChange(newGate(t), edits.Replicas(3))
+	l.passFor(5 * time.Minute)
+	restore()
+	l.reconcileRestore(time.Minute)
+	l.wantHeldFor("Before any release, keep the voters")
+	l.releaseHold()
+	l.wantStatus("The cluster has no quorum without them. Keep the voters")
+}
+
 // An Etcd that adopts its volumes during a migration has no status yet, and its logs list the other side's voters.
 func TestEtcdWithoutAMemberListIsNotHeld(t *testing.T) {
 	l := settledLife(t, 1)

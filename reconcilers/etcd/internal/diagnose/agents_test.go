@@ -117,7 +117,7 @@ func TestDeletionIsNotAdvisedDuringADispute(t *testing.T) {
 			t.Errorf("%s: got %q, want the advice to end the dispute", name, advice)
 		}
 		s.View = nil
-		if advice := advise(s, 0); !strings.Contains(advice, "only good copy. Bring the quorum back first") {
+		if advice := advise(s, 0); !strings.Contains(advice, "only good copy. First fix what the condition Quorate reports") {
 			t.Errorf("%s: got %q without a quorum, want the advice to keep the PVC", name, advice)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -96,12 +97,16 @@ func lostVotersProblem(s *state.Observed, ordinals []int) v1alpha1.Problem {
 			"probably because Kubernetes was restored to a time before a scale-out.",
 	}
 	// quorate status shows the steps without the cause, so they name the voters themselves.
-	const keep = "keep the voters without a pod: recreate their PVCs if their volumes still exist, and scale out"
-	if s.View == nil {
-		p.Risk, p.Steps = "The cluster has no quorum without them.", conditions.Run("Before any release, "+keep, scale)
-	} else {
-		p.Steps = append(conditions.Run("Either "+keep, scale),
+	const voters = "the voters without a pod: recreate their PVCs if their volumes still exist, and scale out"
+	const noQuorum = "The cluster has no quorum without them."
+	switch _, isHeld := gate.Held(s.Etcd); {
+	case s.View != nil:
+		p.Steps = append(conditions.Run("Either keep "+voters, scale),
 			conditions.Run("Or remove them and their PVCs by releasing the Etcd", releaseCommand(s))...)
+	case isHeld:
+		p.Risk, p.Steps = noQuorum, conditions.Run("Before any release, keep "+voters, scale)
+	default:
+		p.Risk, p.Steps = noQuorum, conditions.Run("Keep "+voters, scale)
 	}
 	return p
 }

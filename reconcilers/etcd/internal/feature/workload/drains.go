@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -58,7 +59,7 @@ func stepToEndDispute(s *state.Observed) string {
 	const how = ", as the error " + string(v1alpha1.ErrDataMismatch) + " describes"
 	switch {
 	case s.View == nil: // That error is reported only with a member list.
-		return "Bring the quorum back first"
+		return diagnose.FixQuorumFirst
 	case s.AwaitsDataChoice():
 		return "Choose the data to keep" + how
 	}
