@@ -34,7 +34,7 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 			Steps: []v1alpha1.ProblemStep{
 				{Text: stepToEndDispute(s)},
 				{
-					Text: "Only if a drain cannot wait, run this with the name of a pod, although it may have the only good copy. " +
+					Text: "Only if a drain cannot wait, run this for a pod, which may have the only good copy. " +
 						"If the quorum needs that pod, the drain still waits, and deleting the pod loses the quorum",
 					Command: override,
 				},
