@@ -85,7 +85,7 @@ func denyEarly(t *testing.T, w http.ResponseWriter, r *http.Request, received ch
 		t.Error(err)
 		return
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	if r.Header.Get("Expect") != "100-continue" {
 		return
 	}
