@@ -156,16 +156,40 @@ func TestKubernetesRevertsAScaleOut(t *testing.T) {
 }
 
 func TestReleasedEtcdWithoutItsVotersCanStillScaleOut(t *testing.T) {
-	l := settledLife(t, 1)
+	l, g := settledLife(t, 1), newGate(t)
 	l.withBackup()
 	restore := l.backUpKubernetes()
-	l.mustChange(newGate(t), edits.Replicas(3))
+	l.mustChange(g, edits.Replicas(3))
 	l.passFor(5 * time.Minute)
+	claims := all[*corev1.PersistentVolumeClaim](l.apiStore)
 	restore()
 	l.reconcileRestore(time.Minute)
 	l.wantHeldFor("Before any release, keep the voters")
 	l.releaseHold()
 	l.wantStatus("The cluster has no quorum without them. Keep the voters")
+
+	for _, claim := range claims {
+		put(l.apiStore, claim)
+	}
+	l.mustChange(g, edits.Replicas(3))
+	l.reconcileRestore(10 * time.Minute)
+	l.wantReadyWith(3)
+}
+
+// Three of five voters are a quorum, so a missing member list has another cause.
+func TestLostVotersAreNotBlamedForAManagerThatIsCutOff(t *testing.T) {
+	l := settledLife(t, 3)
+	l.withBackup()
+	restore := l.backUpKubernetes()
+	l.mustChange(newGate(t), edits.Replicas(5))
+	l.passFor(5 * time.Minute)
+	restore()
+	l.reconcileRestore(time.Minute)
+	l.failDials(context.DeadlineExceeded)
+	l.wantHeldFor("Before any release, keep the voters", "Cannot confirm the quorum")
+	if status := edits.Says(l.etcd().Status); strings.Contains(status, "no quorum without them") {
+		t.Errorf("the status reports a lost quorum:\n%s", status)
+	}
 }
 
 // An Etcd that adopts its volumes during a migration has no status yet, and its logs list the other side's voters.

@@ -98,15 +98,28 @@ func lostVotersProblem(s *state.Observed, ordinals []int) v1alpha1.Problem {
 	}
 	// quorate status shows the steps without the cause, so they name the voters themselves.
 	const voters = "the voters without a pod: recreate their PVCs if their volumes still exist, and scale out"
-	const noQuorum = "The cluster has no quorum without them."
 	switch _, isHeld := gate.Held(s.Etcd); {
 	case s.View != nil:
 		p.Steps = append(conditions.Run("Either keep "+voters, scale),
 			conditions.Run("Or remove them and their PVCs by releasing the Etcd", releaseCommand(s))...)
 	case isHeld:
-		p.Risk, p.Steps = noQuorum, conditions.Run("Before any release, keep "+voters, scale)
+		p.Steps = conditions.Run("Before any release, keep "+voters, scale)
 	default:
-		p.Risk, p.Steps = noQuorum, conditions.Run("Keep "+voters, scale)
+		p.Steps = conditions.Run("Keep "+voters, scale)
+	}
+	if s.View == nil && !hasQuorumWithout(s, len(ordinals)) {
+		p.Risk = "The cluster has no quorum without them."
 	}
 	return p
+}
+
+// hasQuorumWithout reports whether the voters that the StatefulSet still has are enough for a quorum.
+func hasQuorumWithout(s *state.Observed, lost int) bool {
+	remaining := 0
+	for i := range s.SetReplicas() {
+		if s.IsVoter(i) {
+			remaining++
+		}
+	}
+	return remaining >= guard.Quorum(remaining+lost)
 }
