@@ -87,9 +87,10 @@ func TestBlockedDrainAsksForTheQuorumFirst(t *testing.T) {
 	l.stopNode(1)
 	l.passFor(time.Minute)
 	blocked := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionDrainsBlocked)
-	if blocked == nil || !strings.Contains(blocked.Message, "(1) First fix what the condition Quorate reports.") {
+	if blocked == nil || !strings.Contains(blocked.Message, "(1) First fix the problem that keeps the manager from listing the members.") {
 		t.Errorf("want the quorum as the first step of DrainsBlocked, got %v", blocked)
 	}
+	l.wantStatus("run this for pod NAME")
 }
 
 func TestDisputeWithoutABudgetWarnsOfDrains(t *testing.T) {

@@ -117,8 +117,9 @@ func TestDeletionIsNotAdvisedDuringADispute(t *testing.T) {
 			t.Errorf("%s: got %q, want the advice to end the dispute", name, advice)
 		}
 		s.View = nil
-		if advice := advise(s, 0); !strings.Contains(advice, "only good copy. First fix what the condition Quorate reports") {
-			t.Errorf("%s: got %q without a quorum, want the advice to keep the PVC", name, advice)
+		// The condition Quorate includes this advice, so the advice cannot refer to that condition.
+		if advice := advise(s, 0); !strings.HasSuffix(advice, "it may have the only good copy.") {
+			t.Errorf("%s: got %q without a quorum, want only the advice to keep the PVC", name, advice)
 		}
 	}
 }

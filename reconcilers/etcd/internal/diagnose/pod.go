@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -141,19 +140,13 @@ func ReplaceCommand(n render.Names, ordinal int) string {
 const sourceReplacesNoMember = "Quorate replaces no member while the cluster has members that are not this Etcd's. " +
 	"Finish or cancel the migration. If a member is lost for good or was added by mistake, remove it with etcdctl member remove."
 
-// FixQuorumFirst is the first step without a member list. The quorum may be lost, or only out of the manager's reach.
-const FixQuorumFirst = "First fix what the condition " + v1alpha1.ConditionQuorate + " reports"
-
 // ReplaceHold takes the place of any advice with ReplaceCommand while admission refuses that command, or while no
 // member could join in the deleted one's place. Otherwise it is empty.
 func ReplaceHold(s *state.Observed, ordinal int) string {
 	keep := "Do not delete PVC " + s.Names.PVC(ordinal)
 	if m, listed := s.Member(ordinal); listed && s.MayHaveOnlyGoodCopy(m) || s.View == nil && s.Etcd.Status.Repair.DataDisputed {
 		hold := keep + " while the members have different data, because it may have the only good copy."
-		switch {
-		case s.View == nil:
-			hold += " " + FixQuorumFirst + "."
-		case s.AwaitsDataChoice():
+		if s.View != nil && s.AwaitsDataChoice() {
 			hold += " Choose the data to keep first."
 		}
 		return hold

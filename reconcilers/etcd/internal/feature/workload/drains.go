@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -34,7 +33,7 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 			Steps: []v1alpha1.ProblemStep{
 				{Text: stepToEndDispute(s)},
 				{
-					Text: "Only if a drain cannot wait, run this for a pod, which may have the only good copy. " +
+					Text: "Only if a drain cannot wait, run this for pod NAME, which may have the only good copy. " +
 						"If the quorum needs that pod, the drain still waits, and deleting the pod loses the quorum",
 					Command: override,
 				},
@@ -58,8 +57,8 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 func stepToEndDispute(s *state.Observed) string {
 	const how = ", as the error " + string(v1alpha1.ErrDataMismatch) + " describes"
 	switch {
-	case s.View == nil: // That error is reported only with a member list.
-		return diagnose.FixQuorumFirst
+	case s.View == nil: // That error is reported only with a member list. The quorum may be lost, or only out of the manager's reach.
+		return "First fix the problem that keeps the manager from listing the members"
 	case s.AwaitsDataChoice():
 		return "Choose the data to keep" + how
 	}
