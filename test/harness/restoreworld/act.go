@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -68,6 +69,23 @@ func (w *World) ManagerLog() string {
 		return err.Error()
 	}
 	return kubelet.Logs(System, pod, Container)
+}
+
+// slowReboot outlasts the slowest shutdown: 3 s for the API server and 7 s for etcd.
+const slowReboot = 15 * time.Second
+
+// SlowDownReboots is for tests that expect one wipe of each control plane. With the default timing, a wiped
+// node can be back before the others have stopped. That node then joins the old etcd, and has to be wiped again.
+func (w *World) SlowDownReboots() (undo func()) {
+	earlier := map[*sim.Node]time.Duration{}
+	for _, n := range w.Talos.ControlPlanes() {
+		n.SetTiming(func(t *sim.Timing) { earlier[n], t.Reboot = t.Reboot, slowReboot })
+	}
+	return func() {
+		for n, reboot := range earlier {
+			n.SetTiming(func(t *sim.Timing) { t.Reboot = reboot })
+		}
+	}
 }
 
 // Away waits until no API server answers.

@@ -18,6 +18,7 @@ import (
 // covers: C-13, C-19, C-27
 func TestControllerOutside(t *testing.T) {
 	s := on(t, apart)
+	t.Cleanup(s.SlowDownReboots())
 	ctx := within(t)
 	must(t, s.Ready(ctx))
 	snapshot := s.before(t)

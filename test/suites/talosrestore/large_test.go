@@ -5,6 +5,7 @@ package talosrestore
 import (
 	"crypto/rand"
 	"fmt"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -14,6 +15,7 @@ import (
 // to receive the database. Neither may cost a write or another wipe.
 func TestRestoreOfALargeDatabase(t *testing.T) {
 	const prefix, keys, keysPerWrite = "/large/", 32 << 10, 32
+	t.Cleanup(shared.SlowDownReboots())
 	etcd, err := shared.Talos.Node("cp-1").Etcd(t.Context())
 	must(t, err)
 	defer func() { must(t, etcd.Close()) }()
@@ -40,6 +42,12 @@ func TestRestoreOfALargeDatabase(t *testing.T) {
 	}
 	if extraWipes(done) > 0 {
 		t.Errorf("the restore ended with: %s", message)
+		// The reason for a wipe is older than the end of the log, which TestMain prints.
+		for line := range strings.Lines(shared.ManagerLog()) {
+			if strings.Contains(line, "wiping cp-") {
+				t.Log(line)
+			}
+		}
 	}
 	restored, err := etcd.Delete(within(t), prefix, clientv3.WithPrefix())
 	must(t, err)
