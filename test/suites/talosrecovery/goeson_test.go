@@ -1,9 +1,7 @@
 package talosrecovery
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -31,12 +29,7 @@ func TestCommandGoesOn(t *testing.T) {
 	said := s.types(t, yes, "restore", "--live", "--override", "-n", restoreworld.Namespace).ends(0,
 		"Erase EPHEMERAL, with etcd's data, on cp-1", "talosoperation.quorate.dev/")
 	name := strings.TrimPrefix(strings.Fields(said[strings.LastIndex(said, "talosoperation.quorate.dev/"):])[0], "talosoperation.quorate.dev/")
-	until(t, "the restore to bring the snapshot to cp-1", func(context.Context) error {
-		if len(s.Calls("EtcdRecover")) == uploads {
-			return fmt.Errorf("%w: it has got %q", errNotYet, s.acts())
-		}
-		return nil
-	})
+	s.awaitUpload(t, uploads)
 	must(t, s.Away(ctx))
 	command := commandAtTheEnd(t, s.logged(t, "Restoring etcd of cluster factory from snapshot "+snapshot))
 	worker.PowerOff()

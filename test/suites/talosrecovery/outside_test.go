@@ -23,7 +23,7 @@ func TestControllerOutside(t *testing.T) {
 	must(t, s.Ready(ctx))
 	snapshot := s.before(t)
 	s.after(t)
-	wipes, left := len(s.Calls("Reset")), len(s.Calls("EtcdLeaveCluster"))
+	wipes, left, uploads := len(s.Calls("Reset")), len(s.Calls("EtcdLeaveCluster")), len(s.Calls("EtcdRecover"))
 	lift := s.unrecovered("cp-1")
 	defer lift()
 	order := restoreworld.Order("from-outside", restoreworld.Backup, snapshot)
@@ -34,6 +34,7 @@ func TestControllerOutside(t *testing.T) {
 		t.Fatalf("the marker is %+v, want no own node", m)
 	}
 	s.says(t, "lost the leader lease during a restore")
+	s.awaitUpload(t, uploads)
 	lift()
 	must(t, s.Back(ctx))
 	s.rewound(t)

@@ -192,6 +192,17 @@ func (s *stage) wiped(since int) (out []string) {
 	return out
 }
 
+// awaitUpload waits until the nodes have received more than this number of uploads of a snapshot.
+func (s *stage) awaitUpload(t *testing.T, earlier int) {
+	t.Helper()
+	until(t, "the restore to upload the snapshot", func(context.Context) error {
+		if len(s.Calls("EtcdRecover")) == earlier {
+			return fmt.Errorf("%w: it has got %q", errNotYet, s.acts())
+		}
+		return nil
+	})
+}
+
 // gone waits until an object is not there any more.
 func (s *stage) gone(t *testing.T, o client.Object) {
 	t.Helper()
