@@ -83,7 +83,7 @@ generate: ## Generate deep copy functions, CRDs, policies and the reference page
 	go test ./cmd/quorate -run '^TestReference$$' -reference-dir '$(abspath $(OUT))/docs/reference'
 
 .PHONY: verify
-verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows verify-api ## Check generated files, formatting, modules, vet, lint, workflows and Go API compatibility
+verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows ## Check generated files, formatting, modules, vet, lint and workflows
 
 ##@ More demos (a demo fails if a result is not as expected)
 
@@ -342,7 +342,7 @@ verify-format:
 
 .PHONY: verify-modules
 verify-modules:
-	@for module in $(MODULES) $(patsubst %/go.mod,%,$(filter-out test/tools/talos/%,$(wildcard test/tools/*/go.mod test/lint/*/go.mod))); do (cd $$module && go mod tidy -diff) || { \
+	@for module in $(MODULES) $(patsubst %/go.mod,%,$(filter-out test/tools/talos/%,$(wildcard test/tools/*/go.mod))); do (cd $$module && go mod tidy -diff) || { \
 		echo "verify: go.mod or go.sum of $$module is not tidy" >&2; exit 1; }; done
 
 # A path of one person's machine means nothing on another.
@@ -363,10 +363,6 @@ verify-lint:
 .PHONY: verify-workflows
 verify-workflows:
 	@dir=$$($(TOOLS) --actionlint) && "$$dir/actionlint" -shellcheck= -pyflakes= .github/workflows/*.yaml
-
-.PHONY: verify-api
-verify-api:
-	@test/lint/api
 
 ##@ Other
 

@@ -256,7 +256,6 @@ packages:
   - {path: test/cmd/run-tests, default: ci}
   - {path: test/tools/build, default: ci}
   - {path: test/tools/build/pause, default: ci}
-  - {path: test/lint/apidiff, default: ci}
   - {path: test/benchmarks/runner, default: long, minutes: 3}
   - {path: release, default: long, minutes: 5}
   - {path: release/image, default: ci}

@@ -1,3 +1,4 @@
+// Package released tests that the data of earlier releases still opens, and what those releases do with today's data.
 package released
 
 import (
