@@ -20,13 +20,13 @@ var ErrNotForPolicy = errors.New("not supported in a ValidatingAdmissionPolicy")
 const (
 	policyPrefix    = "quorate-"
 	statusSuffix    = "-status"
-	exemptSuffix    = "-controller-exempt"
+	exemptSuffix    = "-for-users"
 	exemptCondition = "not-the-controller"
 )
 
 // Policies writes the rules of the VAP layer as policies and their bindings, by
 // name: quorate-RESOURCE for the rules on the object itself, -status for those
-// on its status alone, and -controller-exempt for those that leave out the
+// on its status alone, and -for-users for those that leave out the
 // controller, which is known by its exact user name. A policy matches no more
 // operations and subresources than its rules need, and never scale requests. All
 // errors are joined; see ErrNotForPolicy.

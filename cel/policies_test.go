@@ -94,9 +94,9 @@ func TestPoliciesMatchWhatTheirRulesNeed(t *testing.T) {
 		exempt(gate(widgetRule("exempt", "", "true"), Update, Delete)))
 	conditions := []string{`request.userInfo.username != 'system:serviceaccount:widgets:it\'s'`}
 	want := map[string][3][]string{
-		"quorate-widgets":                   {{"CREATE", "UPDATE", "DELETE"}, {"widgets", "widgets/status"}, nil},
-		"quorate-widgets-controller-exempt": {{"UPDATE", "DELETE"}, {"widgets"}, conditions},
-		"quorate-widgets-status":            {{"UPDATE"}, {"widgets/status"}, nil},
+		"quorate-widgets":           {{"CREATE", "UPDATE", "DELETE"}, {"widgets", "widgets/status"}, nil},
+		"quorate-widgets-for-users": {{"UPDATE", "DELETE"}, {"widgets"}, conditions},
+		"quorate-widgets-status":    {{"UPDATE"}, {"widgets/status"}, nil},
 	}
 	got := map[string][3][]string{}
 	for _, p := range policies {

@@ -33,6 +33,11 @@ type EtcdStatus struct {
 	// +listMapKey=id
 	// +kubebuilder:validation:MaxItems=20
 	Members []EtcdMember `json:"members,omitempty"`
+	// membersCheckedAt is when the manager last confirmed the members' health.
+	// It is set only while a healthy voter has a pod that is not ready, and
+	// tells admission to believe the status instead of that pod.
+	// +optional
+	MembersCheckedAt metav1.Time `json:"membersCheckedAt,omitzero"`
 	// foreignMembers lists the members that do not belong to this Etcd, at most
 	// 20. Without a quorum, it also has those that only the members' volumes list.
 	// +optional

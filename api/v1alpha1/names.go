@@ -5,7 +5,7 @@ const (
 	// AnnotationAllowDelete must be set to "true" on a TalosMachine before it can be deleted.
 	AnnotationAllowDelete = "quorate.dev/allow-delete"
 	// AnnotationSkipProtection disables the admission rules for a pod, a PVC or another object
-	// of an Etcd when it is set to "true" on that object. It also works while the webhook is
+	// of an Etcd, or for a Node, when it is set to "true" on that object. It also works while the webhook is
 	// down. While the members have different data, it also lets a drain evict that pod.
 	AnnotationSkipProtection = "quorate.dev/skip-protection"
 	// AnnotationSkipRestartCheck on an Etcd, when set to "true", lets the controller stop a healthy
@@ -64,6 +64,10 @@ const (
 	// and never starts a new one.
 	AnnotationResumes = "quorate.dev/resumes"
 )
+
+// LabelMemberOf is set by the controller on the PersistentVolume of an Etcd's member. Its value is the Etcd's name.
+// The labels of the Etcd's other objects would not do, because Helm and Argo CD own those on a static volume.
+const LabelMemberOf = "quorate.dev/member-of"
 
 // Finalizers.
 const (

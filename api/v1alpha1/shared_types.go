@@ -78,6 +78,10 @@ type EtcdMember struct {
 	// is unset while the member is healthy.
 	// +optional
 	UnhealthySince metav1.Time `json:"unhealthySince,omitzero"`
+	// volumeDeleted is true if the member's PersistentVolume is Terminating or
+	// gone. Only an Etcd reports it.
+	// +optional
+	VolumeDeleted bool `json:"volumeDeleted,omitempty"`
 }
 
 // RemovalState is the progress of a member's removal.

@@ -1095,6 +1095,7 @@ func (in *EtcdStatus) DeepCopyInto(out *EtcdStatus) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	in.MembersCheckedAt.DeepCopyInto(&out.MembersCheckedAt)
 	if in.ForeignMembers != nil {
 		in, out := &in.ForeignMembers, &out.ForeignMembers
 		*out = make([]ForeignMember, len(*in))

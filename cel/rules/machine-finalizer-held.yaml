@@ -13,7 +13,7 @@ expression: |
 message: >-
   Removing the finalizer quorate.dev/machine is refused while the removal of the machine is in progress or has failed: its etcd member would be orphaned. Watch condition Removal. The controller removes the finalizer after the member is removed. (machine-finalizer-held)
 messageExpression: |
-  'Removing the finalizer quorate.dev/machine from %s is refused: its removal is %s, and its etcd member would be orphaned. Watch condition Removal. The controller removes the finalizer after the member is removed. If the removal can never finish, make sure that etcd does not list the member, then ask a user who can impersonate the controller to remove the finalizer with --as=system:serviceaccount:quorate-system:quorate-controller. Deleting the webhook configuration is not enough, because ValidatingAdmissionPolicy quorate-talosmachines-controller-exempt also refuses the change. (machine-finalizer-held)'.format([
+  'Removing the finalizer quorate.dev/machine from %s is refused: its removal is %s, and its etcd member would be orphaned. Watch condition Removal. The controller removes the finalizer after the member is removed. If the removal can never finish, make sure that etcd does not list the member, then ask a user who can impersonate the controller to remove the finalizer with --as=system:serviceaccount:quorate-system:quorate-controller. Deleting the webhook configuration is not enough, because ValidatingAdmissionPolicy quorate-talosmachines-for-users also refuses the change. (machine-finalizer-held)'.format([
     oldSelf.metadata.name,
     oldSelf.?status.?conditions.orValue([]).exists(c, c.type == 'Removal')
     ? 'in state ' + oldSelf.status.conditions.filter(c, c.type == 'Removal')[0].reason : 'about to begin'])

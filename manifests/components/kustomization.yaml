@@ -4,9 +4,9 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-- quorate-configmaps-controller-exempt.yaml
-- quorate-persistentvolumeclaims-controller-exempt.yaml
-- quorate-poddisruptionbudgets-controller-exempt.yaml
-- quorate-pods-controller-exempt.yaml
-- quorate-services-controller-exempt.yaml
-- quorate-statefulsets-controller-exempt.yaml
+- quorate-configmaps-for-users.yaml
+- quorate-persistentvolumeclaims-for-users.yaml
+- quorate-poddisruptionbudgets-for-users.yaml
+- quorate-pods-for-users.yaml
+- quorate-services-for-users.yaml
+- quorate-statefulsets-for-users.yaml

@@ -2081,6 +2081,11 @@ spec:
                       maxLength: 16
                       pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                       type: string
+                    volumeDeleted:
+                      description: |-
+                        volumeDeleted is true if the member's PersistentVolume is Terminating or
+                        gone. Only an Etcd reports it.
+                      type: boolean
                   required:
                   - healthy
                   - id
@@ -2094,6 +2099,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - id
                 x-kubernetes-list-type: map
+              membersCheckedAt:
+                description: |-
+                  membersCheckedAt is when the manager last confirmed the members' health.
+                  It is set only while a healthy voter has a pod that is not ready, and
+                  tells admission to believe the status instead of that pod.
+                format: date-time
+                type: string
               observedGeneration:
                 description: |-
                   observedGeneration is the metadata.generation that this status reflects.

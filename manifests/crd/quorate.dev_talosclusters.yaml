@@ -378,6 +378,11 @@ spec:
                       maxLength: 16
                       pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                       type: string
+                    volumeDeleted:
+                      description: |-
+                        volumeDeleted is true if the member's PersistentVolume is Terminating or
+                        gone. Only an Etcd reports it.
+                      type: boolean
                   required:
                   - healthy
                   - id

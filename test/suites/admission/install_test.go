@@ -257,7 +257,7 @@ func TestChartValues(t *testing.T) {
 		all := renderChart(t, "componentProtection="+mode)
 		webhooks := all["ValidatingWebhookConfiguration quorate-gate"]
 		got := fmt.Sprintf("%d webhooks, %d that warn, policies: %t", strings.Count(webhooks, "clientConfig:"),
-			min(strings.Count(webhooks, "path: /gate/warn"), strings.Count(webhooks, "failurePolicy: Ignore")), all["ValidatingAdmissionPolicy quorate-pods-controller-exempt"] != "")
+			min(strings.Count(webhooks, "path: /gate/warn"), strings.Count(webhooks, "failurePolicy: Ignore")), all["ValidatingAdmissionPolicy quorate-pods-for-users"] != "")
 		if got != want {
 			t.Errorf("componentProtection=%s gives %s, want %s", mode, got, want)
 		}

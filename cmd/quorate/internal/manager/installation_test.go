@@ -28,7 +28,7 @@ func movedTo(t *testing.T, namespace string, condition string) *installation {
 			Webhooks:   []admissionregistrationv1.ValidatingWebhook{{Name: "gate.quorate.dev", MatchConditions: conditions}},
 		},
 		&admissionregistrationv1.ValidatingAdmissionPolicy{
-			ObjectMeta: metav1.ObjectMeta{Name: "quorate-etcds-controller-exempt"},
+			ObjectMeta: metav1.ObjectMeta{Name: "quorate-etcds-for-users"},
 			Spec:       admissionregistrationv1.ValidatingAdmissionPolicySpec{MatchConditions: conditions},
 		},
 	))
@@ -55,7 +55,7 @@ func TestTheControllerIsLeftOutInAnyNamespace(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p, err := admission.ValidatingAdmissionPolicies().Get(t.Context(), "quorate-etcds-controller-exempt", metav1.GetOptions{})
+			p, err := admission.ValidatingAdmissionPolicies().Get(t.Context(), "quorate-etcds-for-users", metav1.GetOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -62,21 +62,21 @@
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies]
   resourceNames:
-  - quorate-etcdoperations-controller-exempt
-  - quorate-etcdoperations-status-controller-exempt
-  - quorate-etcds-controller-exempt
-  - quorate-etcds-status-controller-exempt
-  - quorate-talosclusters-status-controller-exempt
-  - quorate-talosmachines-controller-exempt
-  - quorate-talosmachines-status-controller-exempt
-  - quorate-talosoperations-controller-exempt
-  - quorate-talosoperations-status-controller-exempt
-  - quorate-configmaps-controller-exempt
-  - quorate-persistentvolumeclaims-controller-exempt
-  - quorate-poddisruptionbudgets-controller-exempt
-  - quorate-pods-controller-exempt
-  - quorate-services-controller-exempt
-  - quorate-statefulsets-controller-exempt
+  - quorate-etcdoperations-for-users
+  - quorate-etcdoperations-status-for-users
+  - quorate-etcds-for-users
+  - quorate-etcds-status-for-users
+  - quorate-talosclusters-status-for-users
+  - quorate-talosmachines-for-users
+  - quorate-talosmachines-status-for-users
+  - quorate-talosoperations-for-users
+  - quorate-talosoperations-status-for-users
+  - quorate-configmaps-for-users
+  - quorate-persistentvolumeclaims-for-users
+  - quorate-poddisruptionbudgets-for-users
+  - quorate-pods-for-users
+  - quorate-services-for-users
+  - quorate-statefulsets-for-users
   verbs: [get, patch]
 # Detect drift between the installed CRDs and those of this version.
 - apiGroups: [apiextensions.k8s.io]

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-services-controller-exempt
+  name: quorate-services-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -76,8 +76,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-services-controller-exempt
+  name: quorate-services-for-users
 spec:
-  policyName: quorate-services-controller-exempt
+  policyName: quorate-services-for-users
   validationActions:
   - Deny

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-etcdoperations-controller-exempt
+  name: quorate-etcdoperations-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -32,8 +32,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-etcdoperations-controller-exempt
+  name: quorate-etcdoperations-for-users
 spec:
-  policyName: quorate-etcdoperations-controller-exempt
+  policyName: quorate-etcdoperations-for-users
   validationActions:
   - Deny

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-poddisruptionbudgets-controller-exempt
+  name: quorate-statefulsets-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -26,26 +26,37 @@ spec:
         app.kubernetes.io/name: etcd
     resourceRules:
     - apiGroups:
-      - policy
+      - apps
       apiVersions:
       - v1
       operations:
       - UPDATE
       - DELETE
       resources:
-      - poddisruptionbudgets
+      - statefulsets
       scope: '*'
   validations:
   - expression: |-
-      request.operation != 'UPDATE' || (
-      object.spec.?selector == oldObject.spec.?selector
-      && object.spec.?unhealthyPodEvictionPolicy == oldObject.spec.?unhealthyPodEvictionPolicy
-      && [?oldObject.spec.?minAvailable].all(before, [?object.spec.?minAvailable].exists(after,
-        type(before) != int || type(after) == int && after >= before))
+      request.operation != 'DELETE' || (
+      !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd')
+      || oldObject.spec.replicas == 0
+      || request.?options.?propagationPolicy == optional.of('Orphan')
       )
-    message: 'Weakening an Etcd''s PodDisruptionBudget is refused: evictions could
-      cause a loss of quorum. To allow more evictions, repair the unhealthy members
-      or increase spec.replicas of the Etcd. (budget-not-weakened)'
+    message: 'Deleting the StatefulSet of an Etcd is refused: all members would stop
+      at once. To stop them, set spec.replicas of the Etcd to 0. To remove them, delete
+      the Etcd. (statefulset-deletion)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'UPDATE' || (
+      object.spec.replicas == oldObject.spec.replicas
+      && object.spec.?ordinals == oldObject.spec.?ordinals
+      && object.spec.?updateStrategy == oldObject.spec.?updateStrategy
+      && object.spec.?persistentVolumeClaimRetentionPolicy == oldObject.spec.?persistentVolumeClaimRetentionPolicy
+      )
+    message: 'Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy
+      of an Etcd''s StatefulSet is refused: Kubernetes would stop members or delete
+      their PVCs without a quorum check. Change spec.replicas of the Etcd instead.
+      (statefulset-spec)'
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (
@@ -59,25 +70,12 @@ spec:
       protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
-  - expression: |-
-      request.operation != 'DELETE' || (
-      !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd')
-      )
-    message: 'Deleting this object is refused: its Etcd needs it. Delete the Etcd
-      instead. (component-deletion)'
-    messageExpression: |-
-      'Deleting %s %s is refused: until the controller recreates it, %s. It is deleted together with its Etcd. (component-deletion)'.format([
-        oldObject.kind, oldObject.metadata.name,
-        oldObject.kind == 'Service' ? 'members or clients could not reach etcd'
-        : oldObject.kind == 'ConfigMap' ? 'no etcd member could start'
-        : 'evictions could cause a loss of quorum'])
-    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-poddisruptionbudgets-controller-exempt
+  name: quorate-statefulsets-for-users
 spec:
-  policyName: quorate-poddisruptionbudgets-controller-exempt
+  policyName: quorate-statefulsets-for-users
   validationActions:
   - Deny

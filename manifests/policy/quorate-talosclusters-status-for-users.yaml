@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-talosclusters-status-controller-exempt
+  name: quorate-talosclusters-status-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -44,8 +44,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-talosclusters-status-controller-exempt
+  name: quorate-talosclusters-status-for-users
 spec:
-  policyName: quorate-talosclusters-status-controller-exempt
+  policyName: quorate-talosclusters-status-for-users
   validationActions:
   - Deny

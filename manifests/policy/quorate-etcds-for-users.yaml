@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-etcds-controller-exempt
+  name: quorate-etcds-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -59,8 +59,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-etcds-controller-exempt
+  name: quorate-etcds-for-users
 spec:
-  policyName: quorate-etcds-controller-exempt
+  policyName: quorate-etcds-for-users
   validationActions:
   - Deny

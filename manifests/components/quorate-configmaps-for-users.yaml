@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-configmaps-controller-exempt
+  name: quorate-configmaps-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -73,8 +73,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-configmaps-controller-exempt
+  name: quorate-configmaps-for-users
 spec:
-  policyName: quorate-configmaps-controller-exempt
+  policyName: quorate-configmaps-for-users
   validationActions:
   - Deny

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-pods-controller-exempt
+  name: quorate-poddisruptionbudgets-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -26,39 +26,58 @@ spec:
         app.kubernetes.io/name: etcd
     resourceRules:
     - apiGroups:
-      - ""
+      - policy
       apiVersions:
       - v1
       operations:
       - UPDATE
+      - DELETE
       resources:
-      - pods
+      - poddisruptionbudgets
       scope: '*'
   validations:
   - expression: |-
+      request.operation != 'UPDATE' || (
+      object.spec.?selector == oldObject.spec.?selector
+      && object.spec.?unhealthyPodEvictionPolicy == oldObject.spec.?unhealthyPodEvictionPolicy
+      && [?oldObject.spec.?minAvailable].all(before, [?object.spec.?minAvailable].exists(after,
+        type(before) != int || type(after) == int && after >= before))
+      )
+    message: 'Weakening an Etcd''s PodDisruptionBudget is refused: evictions could
+      cause a loss of quorum. To allow more evictions, repair the unhealthy members
+      or increase spec.replicas of the Etcd. (budget-not-weakened)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'UPDATE' || (
       ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,
         [?oldObject.metadata.?labels[?key]].all(value, value in [?object.metadata.?labels[?key]]))
       && oldObject.metadata.?ownerReferences.orValue([]).all(owner,
         owner.kind != 'Etcd' || object.metadata.?ownerReferences.orValue([]).exists(kept, kept.uid == owner.uid))
+      )
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
       protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
   - expression: |-
-      object.spec.containers == oldObject.spec.containers
-      && object.spec.?initContainers == oldObject.spec.?initContainers
-      && object.spec.?activeDeadlineSeconds == oldObject.spec.?activeDeadlineSeconds
-    message: 'Changing the images or activeDeadlineSeconds of an etcd member''s pod
-      is refused: the member would stop without a quorum check. Set spec.etcd.version
-      or spec.etcd.image of the Etcd instead. (pod-keeps-running)'
+      request.operation != 'DELETE' || (
+      !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd')
+      )
+    message: 'Deleting this object is refused: its Etcd needs it. Delete the Etcd
+      instead. (component-deletion)'
+    messageExpression: |-
+      'Deleting %s %s is refused: until the controller recreates it, %s. It is deleted together with its Etcd. (component-deletion)'.format([
+        oldObject.kind, oldObject.metadata.name,
+        oldObject.kind == 'Service' ? 'members or clients could not reach etcd'
+        : oldObject.kind == 'ConfigMap' ? 'no etcd member could start'
+        : 'evictions could cause a loss of quorum'])
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-pods-controller-exempt
+  name: quorate-poddisruptionbudgets-for-users
 spec:
-  policyName: quorate-pods-controller-exempt
+  policyName: quorate-poddisruptionbudgets-for-users
   validationActions:
   - Deny

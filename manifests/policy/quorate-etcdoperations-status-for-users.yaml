@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-etcdoperations-status-controller-exempt
+  name: quorate-etcdoperations-status-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -34,8 +34,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-etcdoperations-status-controller-exempt
+  name: quorate-etcdoperations-status-for-users
 spec:
-  policyName: quorate-etcdoperations-status-controller-exempt
+  policyName: quorate-etcdoperations-status-for-users
   validationActions:
   - Deny

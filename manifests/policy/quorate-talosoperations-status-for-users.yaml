@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-talosoperations-status-controller-exempt
+  name: quorate-talosoperations-status-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -40,8 +40,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-talosoperations-status-controller-exempt
+  name: quorate-talosoperations-status-for-users
 spec:
-  policyName: quorate-talosoperations-status-controller-exempt
+  policyName: quorate-talosoperations-status-for-users
   validationActions:
   - Deny

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-statefulsets-controller-exempt
+  name: quorate-persistentvolumeclaims-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -26,45 +26,33 @@ spec:
         app.kubernetes.io/name: etcd
     resourceRules:
     - apiGroups:
-      - apps
+      - ""
       apiVersions:
       - v1
       operations:
       - UPDATE
-      - DELETE
       resources:
-      - statefulsets
+      - persistentvolumeclaims
       scope: '*'
   validations:
   - expression: |-
-      request.operation != 'DELETE' || (
-      !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd')
-      || oldObject.spec.replicas == 0
-      || request.?options.?propagationPolicy == optional.of('Orphan')
-      )
-    message: 'Deleting the StatefulSet of an Etcd is refused: all members would stop
-      at once. To stop them, set spec.replicas of the Etcd to 0. To remove them, delete
-      the Etcd. (statefulset-deletion)'
+      !('kubernetes.io/pvc-protection' in oldObject.metadata.?finalizers.orValue([]))
+      || 'kubernetes.io/pvc-protection' in object.metadata.?finalizers.orValue([])
+    message: 'Removing the finalizer kubernetes.io/pvc-protection is refused: the
+      volume could be deleted while its etcd member still needs the data. Kubernetes
+      removes the finalizer once the pod is gone. (pvc-finalizer-kept)'
     reason: Forbidden
   - expression: |-
-      request.operation != 'UPDATE' || (
-      object.spec.replicas == oldObject.spec.replicas
-      && object.spec.?ordinals == oldObject.spec.?ordinals
-      && object.spec.?updateStrategy == oldObject.spec.?updateStrategy
-      && object.spec.?persistentVolumeClaimRetentionPolicy == oldObject.spec.?persistentVolumeClaimRetentionPolicy
-      )
-    message: 'Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy
-      of an Etcd''s StatefulSet is refused: Kubernetes would stop members or delete
-      their PVCs without a quorum check. Change spec.replicas of the Etcd instead.
-      (statefulset-spec)'
+      object.metadata.?ownerReferences.orValue([]).all(owner,
+        oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid))
+    message: 'Adding an owner to this PVC is refused: Kubernetes would delete the
+      PVC with that owner, even while its etcd member needs the data. (pvc-owner-not-added)'
     reason: Forbidden
   - expression: |-
-      request.operation != 'UPDATE' || (
       ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,
         [?oldObject.metadata.?labels[?key]].all(value, value in [?object.metadata.?labels[?key]]))
       && oldObject.metadata.?ownerReferences.orValue([]).all(owner,
         owner.kind != 'Etcd' || object.metadata.?ownerReferences.orValue([]).exists(kept, kept.uid == owner.uid))
-      )
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
       protect this object. You can add other labels; for pods, use spec.pod.labels
@@ -74,8 +62,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-statefulsets-controller-exempt
+  name: quorate-persistentvolumeclaims-for-users
 spec:
-  policyName: quorate-statefulsets-controller-exempt
+  policyName: quorate-persistentvolumeclaims-for-users
   validationActions:
   - Deny

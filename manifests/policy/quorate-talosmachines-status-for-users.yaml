@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-talosmachines-status-controller-exempt
+  name: quorate-talosmachines-status-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -45,8 +45,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-talosmachines-status-controller-exempt
+  name: quorate-talosmachines-status-for-users
 spec:
-  policyName: quorate-talosmachines-status-controller-exempt
+  policyName: quorate-talosmachines-status-for-users
   validationActions:
   - Deny

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-talosmachines-controller-exempt
+  name: quorate-talosmachines-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -44,7 +44,7 @@ spec:
       Watch condition Removal. The controller removes the finalizer after the member
       is removed. (machine-finalizer-held)'
     messageExpression: |-
-      'Removing the finalizer quorate.dev/machine from %s is refused: its removal is %s, and its etcd member would be orphaned. Watch condition Removal. The controller removes the finalizer after the member is removed. If the removal can never finish, make sure that etcd does not list the member, then ask a user who can impersonate the controller to remove the finalizer with --as=system:serviceaccount:quorate-system:quorate-controller. Deleting the webhook configuration is not enough, because ValidatingAdmissionPolicy quorate-talosmachines-controller-exempt also refuses the change. (machine-finalizer-held)'.format([
+      'Removing the finalizer quorate.dev/machine from %s is refused: its removal is %s, and its etcd member would be orphaned. Watch condition Removal. The controller removes the finalizer after the member is removed. If the removal can never finish, make sure that etcd does not list the member, then ask a user who can impersonate the controller to remove the finalizer with --as=system:serviceaccount:quorate-system:quorate-controller. Deleting the webhook configuration is not enough, because ValidatingAdmissionPolicy quorate-talosmachines-for-users also refuses the change. (machine-finalizer-held)'.format([
         oldObject.metadata.name,
         oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'Removal')
         ? 'in state ' + oldObject.status.conditions.filter(c, c.type == 'Removal')[0].reason : 'about to begin'])
@@ -53,8 +53,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-talosmachines-controller-exempt
+  name: quorate-talosmachines-for-users
 spec:
-  policyName: quorate-talosmachines-controller-exempt
+  policyName: quorate-talosmachines-for-users
   validationActions:
   - Deny

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-etcds-status-controller-exempt
+  name: quorate-etcds-status-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -63,8 +63,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-etcds-status-controller-exempt
+  name: quorate-etcds-status-for-users
 spec:
-  policyName: quorate-etcds-status-controller-exempt
+  policyName: quorate-etcds-status-for-users
   validationActions:
   - Deny

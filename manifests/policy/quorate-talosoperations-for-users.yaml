@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-talosoperations-controller-exempt
+  name: quorate-talosoperations-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -73,8 +73,8 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-talosoperations-controller-exempt
+  name: quorate-talosoperations-for-users
 spec:
-  policyName: quorate-talosoperations-controller-exempt
+  policyName: quorate-talosoperations-for-users
   validationActions:
   - Deny

@@ -4,7 +4,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-persistentvolumeclaims-controller-exempt
+  name: quorate-pods-for-users
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -32,22 +32,9 @@ spec:
       operations:
       - UPDATE
       resources:
-      - persistentvolumeclaims
+      - pods
       scope: '*'
   validations:
-  - expression: |-
-      !('kubernetes.io/pvc-protection' in oldObject.metadata.?finalizers.orValue([]))
-      || 'kubernetes.io/pvc-protection' in object.metadata.?finalizers.orValue([])
-    message: 'Removing the finalizer kubernetes.io/pvc-protection is refused: the
-      volume could be deleted while its etcd member still needs the data. Kubernetes
-      removes the finalizer once the pod is gone. (pvc-finalizer-kept)'
-    reason: Forbidden
-  - expression: |-
-      object.metadata.?ownerReferences.orValue([]).all(owner,
-        oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid))
-    message: 'Adding an owner to this PVC is refused: Kubernetes would delete the
-      PVC with that owner, even while its etcd member needs the data. (pvc-owner-not-added)'
-    reason: Forbidden
   - expression: |-
       ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,
         [?oldObject.metadata.?labels[?key]].all(value, value in [?object.metadata.?labels[?key]]))
@@ -58,12 +45,20 @@ spec:
       protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
+  - expression: |-
+      object.spec.containers == oldObject.spec.containers
+      && object.spec.?initContainers == oldObject.spec.?initContainers
+      && object.spec.?activeDeadlineSeconds == oldObject.spec.?activeDeadlineSeconds
+    message: 'Changing the images or activeDeadlineSeconds of an etcd member''s pod
+      is refused: the member would stop without a quorum check. Set spec.etcd.version
+      or spec.etcd.image of the Etcd instead. (pod-keeps-running)'
+    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: quorate-persistentvolumeclaims-controller-exempt
+  name: quorate-pods-for-users
 spec:
-  policyName: quorate-persistentvolumeclaims-controller-exempt
+  policyName: quorate-pods-for-users
   validationActions:
   - Deny
