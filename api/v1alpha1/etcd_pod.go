@@ -16,10 +16,11 @@ type PodSettings struct {
 	// +optional
 	// +kubebuilder:validation:MaxProperties=32
 	Annotations map[string]AnnotationValue `json:"annotations,omitempty"`
-	// resources are the requests and limits of the etcd container. There is no
-	// default, because a limit that is too low kills etcd under load. If the
-	// namespace has a ResourceQuota on limits, set them here or with a
-	// LimitRange.
+	// resources are the requests and limits of the etcd container. CPU without a
+	// request or a limit gets a request of 100m, and memory one of 256Mi, unless
+	// the condition RequestsOmitted says why not. There is no default limit,
+	// because a limit that is too low kills etcd under load. If the namespace
+	// has a ResourceQuota on limits, set them here or with a LimitRange.
 	// +optional
 	Resources *PodResources `json:"resources,omitempty"`
 	// agentResources are the requests and limits of the agent containers that
@@ -60,7 +61,9 @@ type PodSettings struct {
 	// securityContext sets the user and the groups of the pods.
 	// +optional
 	SecurityContext *SecurityContext `json:"securityContext,omitempty"`
-	// priorityClassName is the PriorityClass of the pods.
+	// priorityClassName is the PriorityClass of the pods. Defaults to
+	// quorate-etcd, which preempts no other pod, unless the condition
+	// PriorityOmitted says why not.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	PriorityClassName string `json:"priorityClassName,omitempty"`

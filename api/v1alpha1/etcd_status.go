@@ -19,12 +19,12 @@ type EtcdStatus struct {
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
 	// joined the existing cluster as a voting member. ClusterShared, Paused,
 	// VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-	// DataOutdated, CARotationBlocked, Reconciling and Stalled are absent instead
-	// of False.
+	// DataOutdated, CARotationBlocked, PriorityOmitted, RequestsOmitted,
+	// Reconciling and Stalled are absent instead of False.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
-	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:MaxItems=20
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 	// members lists all members in etcd's member list, at most 20. During a
 	// migration it includes the members of the existing cluster.

@@ -9,6 +9,18 @@ const (
 	ConditionVotersAtRisk = "VotersAtRisk"
 	// ConditionDataOutdated means that spec.etcd.restoreFrom has left out data of an earlier Etcd with the same name.
 	ConditionDataOutdated = "DataOutdated"
+	// ConditionPriorityOmitted means that the pods do not get the default PriorityClass. It stays until the spec names a class.
+	ConditionPriorityOmitted = "PriorityOmitted"
+	// ConditionRequestsOmitted means that etcd does not get the default requests. It stays until the spec has amounts for CPU and memory.
+	ConditionRequestsOmitted = "RequestsOmitted"
+)
+
+// Reasons of the conditions PriorityOmitted and RequestsOmitted.
+const (
+	// ReasonPodCannotStart means that a pod with the default would be refused, or would fit no node.
+	ReasonPodCannotStart = "PodCannotStart"
+	// ReasonSetByAdmission means that a LimitRange or an admission policy sets etcd's requests.
+	ReasonSetByAdmission = "SetByAdmission"
 )
 
 // Reasons of the condition MemberDisrupted.
@@ -45,4 +57,6 @@ const (
 	EventMemberDisrupted = "MemberDisrupted"
 	// EventVotersAtRisk warns that the condition VotersAtRisk has appeared, or has another reason.
 	EventVotersAtRisk = "VotersAtRisk"
+	// EventDefaultOmitted reports that the condition PriorityOmitted or RequestsOmitted has appeared.
+	EventDefaultOmitted = "DefaultOmitted"
 )

@@ -1176,15 +1176,19 @@ spec:
                     maxProperties: 32
                     type: object
                   priorityClassName:
-                    description: priorityClassName is the PriorityClass of the pods.
+                    description: |-
+                      priorityClassName is the PriorityClass of the pods. Defaults to
+                      quorate-etcd, which preempts no other pod, unless the condition
+                      PriorityOmitted says why not.
                     maxLength: 253
                     type: string
                   resources:
                     description: |-
-                      resources are the requests and limits of the etcd container. There is no
-                      default, because a limit that is too low kills etcd under load. If the
-                      namespace has a ResourceQuota on limits, set them here or with a
-                      LimitRange.
+                      resources are the requests and limits of the etcd container. CPU without a
+                      request or a limit gets a request of 100m, and memory one of 256Mi, unless
+                      the condition RequestsOmitted says why not. There is no default limit,
+                      because a limit that is too low kills etcd under load. If the namespace
+                      has a ResourceQuota on limits, set them here or with a LimitRange.
                     properties:
                       limits:
                         description: limits are the maximum resources that the container
@@ -1682,8 +1686,8 @@ spec:
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
                   joined the existing cluster as a voting member. ClusterShared, Paused,
                   VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-                  DataOutdated, CARotationBlocked, Reconciling and Stalled are absent instead
-                  of False.
+                  DataOutdated, CARotationBlocked, PriorityOmitted, RequestsOmitted,
+                  Reconciling and Stalled are absent instead of False.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1738,7 +1742,7 @@ spec:
                   - status
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 20
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
