@@ -126,14 +126,18 @@ func (f *files) plane() error {
 			Name: "kube-apiserver", IPs: []string{v.Plane, v.apiService, "127.0.0.1"},
 			DNS: []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc"},
 		},
-		"admin":    {Name: "admin", Group: "system:masters"},
-		"accounts": {Name: "service-accounts"},
+		"admin":     {Name: "admin", Group: "system:masters"},
+		"accounts":  {Name: "service-accounts"},
+		"scheduler": {Name: "system:kube-scheduler"}, // The admission rules exempt it by this name.
 	} {
 		if err := f.pair(v.Dir, name, subject); err != nil {
 			return err
 		}
 	}
 	if err := writeEtcdCertificates(filepath.Join(v.Dir, "pki"), v.Plane); err != nil {
+		return err
+	}
+	if _, err := f.kubeconfig(v.Dir, "scheduler", "https://"+v.apiServer()); err != nil {
 		return err
 	}
 	_, err := f.kubeconfig(v.Dir, "admin", "https://"+v.apiServer())

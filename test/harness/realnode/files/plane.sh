@@ -22,7 +22,7 @@ while :; do sleep 3600; done   # The control plane runs on the nodes.
 cat >scheduler.yaml <<EOF
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
-clientConnection: {kubeconfig: admin.kubeconfig}
+clientConnection: {kubeconfig: scheduler.kubeconfig}
 leaderElection: {leaderElect: false}
 profiles:
   - pluginConfig: [{name: VolumeBinding, args: {bindTimeoutSeconds: 120}}]
