@@ -13,8 +13,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// BuiltIn is a resource of Kubernetes itself. Rules can judge a namespaced one and read it,
-// although it has no CRD.
+// BuiltIn is a resource of Kubernetes itself. Rules can judge it although it has no CRD,
+// and can read a namespaced one.
 type BuiltIn struct {
 	Kind schema.GroupVersionKind
 	// HasScale reports whether the scale subresource is served, for the field spec.replicas.
@@ -71,8 +71,7 @@ func ResolveResource(name string, custom schema.GroupVersion) schema.GroupVersio
 	return custom.WithResource(name)
 }
 
-// isBuiltIn reports whether the name is that of a namespaced built-in resource.
 func isBuiltIn(name string) bool {
-	b, ok := builtIns()[name]
-	return ok && !b.ClusterScoped
+	_, ok := builtIns()[name]
+	return ok
 }

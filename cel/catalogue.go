@@ -13,6 +13,8 @@ type Catalogue struct {
 	Rules []*Rule
 	// Match limits the requests that the rules apply to. It is nil for all requests.
 	Match *Match
+	// Shared is nil unless the folder has variables for several rules.
+	Shared *Shared
 }
 
 // Rule finds a rule by its ID.
@@ -28,7 +30,7 @@ func (c *Catalogue) Rule(id string) (*Rule, bool) {
 // WithExpression copies the catalogue with one rule's expression replaced; the
 // other rules are shared. An unknown ID gives an equal copy.
 func (c *Catalogue) WithExpression(id, expression string) *Catalogue {
-	copied := &Catalogue{Group: c.Group, Rules: slices.Clone(c.Rules), Match: c.Match}
+	copied := &Catalogue{Group: c.Group, Rules: slices.Clone(c.Rules), Match: c.Match, Shared: c.Shared}
 	for i, r := range copied.Rules {
 		if r.ID == id {
 			changed := *r

@@ -58,7 +58,7 @@ func TestValidate(t *testing.T) {
 		"crd on create":      {aRule(func(r *Rule) { r.Operations = []Operation{Create} }), `rules/b-rule.yaml: operations [CREATE]: the crd layer runs on UPDATE, and on CREATE unless the rule mentions oldSelf`},
 		"live with vap":      {aGateRule(func(r *Rule) { r.Layers = append(r.Layers, LayerVAP) }), `rules/b-rule.yaml: live: only the webhook can read live objects, so it must be the only layer`},
 		"unknown operation":  {aGateRule(func(r *Rule) { r.Operations = []Operation{"CONNECT"} }), `rules/b-rule.yaml: operations [CONNECT]: must be CREATE, UPDATE or DELETE, without duplicates`},
-		"unknown subres":     {aGateRule(func(r *Rule) { r.Subresources = []string{"log"} }), `rules/b-rule.yaml: subresources ["log"]: must be "", status or scale, without duplicates`},
+		"unknown subres":     {aGateRule(func(r *Rule) { r.Subresources = []string{"log"} }), `rules/b-rule.yaml: subresources ["log"]: must be "", status, scale or resize, without duplicates`},
 		"live of no name":    {aGateRule(func(r *Rule) { r.Live = map[string]LiveRead{"a-b": {}} }), lines(`rules/b-rule.yaml: live.a-b: must be a CEL identifier`, `rules/b-rule.yaml: live.a-b.resource "": must be a lowercase plural resource name`)},
 	} {
 		t.Run(name, func(t *testing.T) {

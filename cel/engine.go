@@ -105,7 +105,7 @@ var ErrBadRequest = errors.New("the request cannot be evaluated")
 // complete checks that the objects are there which the operation has. Rules over
 // a missing one would be skipped, that is, allow.
 func (r *Request) complete() error {
-	if !slices.Contains([]string{Main, Status, Scale}, r.Subresource) {
+	if !slices.Contains(Subresources(), r.Subresource) {
 		return fmt.Errorf("%w: unknown subresource %q", ErrBadRequest, r.Subresource)
 	}
 	wantNew, wantOld := r.Operation != Delete, r.Operation != Create

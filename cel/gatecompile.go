@@ -25,7 +25,7 @@ type gateRule struct {
 	path []string
 	// program gives the verdict; message is nil without messageExpression.
 	program, message celgo.Program
-	variables        []gateVariable
+	variables        []*gateVariable
 	// env is the environment of the rule's expression, with its variables.
 	env   *celgo.Env
 	field string
@@ -47,15 +47,17 @@ type gateRead struct {
 // the rule's own node in place of the objects. Messages do not see the
 // authorizer there, nor here; the live world only the webhook sees.
 var (
-	gateNameEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
-	gateEnv     = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
-	gateLiveEnv = sync.OnceValues(func() (*celgo.Env, error) {
-		return newGateEnv(authorizerVariable, liveVariable, reservationsVariable)
+	gatePlainEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
+	gateNameEnv  = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(celgo.Variable(etcdNameVar, celgo.StringType)) })
+	gateEnv      = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
+	gateLiveEnv  = sync.OnceValues(func() (*celgo.Env, error) {
+		return newGateEnv(authorizerVariable, liveVariable, reservationsVariable, nowVariable)
 	})
-	gateMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(liveVariable, reservationsVariable) })
+	gateMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(liveVariable, reservationsVariable, nowVariable) })
 
 	authorizerVariable = celgo.Variable(admissioncel.AuthorizerVarName, library.AuthorizerType)
 	liveVariable       = celgo.Variable(liveVar, celgo.MapType(celgo.StringType, celgo.DynType))
+	nowVariable        = celgo.Variable(nowVar, celgo.TimestampType)
 )
 
 func newGateEnv(variables ...celgo.EnvOption) (*celgo.Env, error) {
@@ -88,7 +90,7 @@ func (r *Rule) gateEnvs() (expression, message *celgo.Env, err error) {
 	}
 	if len(r.Live) == 0 {
 		expression, err = gateEnv()
-		message, messageErr := gateNameEnv()
+		message, messageErr := gatePlainEnv()
 		return expression, message, errors.Join(err, messageErr)
 	}
 	expression, err = gateLiveEnv()
@@ -121,7 +123,7 @@ func compileGateRule(r *Rule) (*gateRule, error) {
 			}
 		}
 	}
-	if g.env, messageEnv, err = g.compileVariables(env, messageEnv); err != nil {
+	if g.env, messageEnv, err = g.declareVariables(env, messageEnv); err != nil {
 		return nil, err
 	}
 	if g.program, _, err = r.compile(g.env, r.Expression, r.Variables, verdict...); err != nil {

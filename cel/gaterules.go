@@ -115,6 +115,8 @@ type gateVars struct {
 	kind    schema.GroupVersionKind
 
 	admission, authorizer, live ref.Val
+	// values outlast a rule only for the next one with shared variables. An AdmissionRule may be evaluated again with other rights.
+	values map[*gateVariable]ref.Val
 
 	// overridden is the object on which the current rule was told that the user has the verb override.
 	overridden string
@@ -134,8 +136,14 @@ func (v *gateVars) of(ctx context.Context, g *gateRule, budget *uint64) interpre
 	if len(g.variables) == 0 {
 		return given
 	}
-	values := make([]ref.Val, len(g.variables))
-	return &variableActivation{Activation: given, variables: g.variables, values: values, ctx: ctx, budget: budget}
+	return v.withVariables(ctx, given, g, budget)
+}
+
+func (v *gateVars) withVariables(ctx context.Context, given interpreter.Activation, g *gateRule, budget *uint64) *variableActivation {
+	if v.values == nil || g.rule.Shared == nil {
+		v.values = map[*gateVariable]ref.Val{}
+	}
+	return &variableActivation{Activation: given, variables: g.variables, values: v.values, ctx: ctx, budget: budget}
 }
 
 // at binds the variables of the rules at a node.
@@ -184,6 +192,10 @@ func (a *gateActivation) ResolveName(name string) (any, bool) {
 		return a.liveValue(), true
 	case reservationsVar:
 		return reservationsValue(a.request.Reservations), true
+	case etcdNameVar:
+		return types.String(a.request.EtcdName), true
+	case nowVar:
+		return types.Timestamp{Time: a.request.Now.UTC()}, !a.request.Now.IsZero()
 	}
 	return nil, false
 }

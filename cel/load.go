@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -13,8 +14,8 @@ import (
 // DefaultGroup is the API group of a folder whose policy.yaml names none.
 const DefaultGroup = "quorate.dev"
 
-// PolicyFile is the settings file of a rule folder. Load takes the fields group
-// and match from it; the rest belongs to the policy suite.
+// PolicyFile is the settings file of a rule folder. Load takes the fields group,
+// match and shared from it; the rest belongs to the policy suite.
 const PolicyFile = "policy.yaml"
 
 // ErrNoRules says that a folder holds no rule file: nothing would be refused.
@@ -32,7 +33,13 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	catalogue := &Catalogue{Group: DefaultGroup}
 	problems := []error{catalogue.loadSettings(fsys, yamlfile.SettingsOf(fsys, dir))}
 	for _, file := range files[yamlfile.Rule] {
+		if catalogue.Shared != nil && file == catalogue.Shared.File {
+			continue
+		}
 		rule, err := loadRule(fsys, file)
+		if err == nil && catalogue.Shared != nil {
+			err = catalogue.Shared.addTo(rule)
+		}
 		problems = append(problems, err)
 		if err == nil {
 			catalogue.Rules = append(catalogue.Rules, rule)
@@ -78,7 +85,13 @@ func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {
 		fields, isMap := match.(map[string]any)
 		c.Match = &Match{}
 		if !isMap || runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(fields, c.Match, true) != nil {
-			return &SourceError{File: file, Problem: "match: may contain only labels (a map of strings) and conditions (a list of {name, expression})"}
+			return &SourceError{File: file, Problem: "match: may contain only labels (a map of strings), " +
+				"conditions (a list of {name, expression}) and resources (a map of further matches)"}
+		}
+	}
+	if name, ok := settings["shared"].(string); ok {
+		if c.Shared, err = loadShared(fsys, path.Join(path.Dir(file), name)); err != nil {
+			return err
 		}
 	}
 	group, isText := settings["group"].(string)

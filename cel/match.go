@@ -1,6 +1,7 @@
 package cel
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -19,6 +20,26 @@ type Match struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Conditions must all be true. They see object, oldObject and request.
 	Conditions []admissionregistrationv1.MatchCondition `json:"conditions,omitempty"`
+	// Resources has the matches of resources whose objects cannot have Labels, such as v1/nodes. Their labels replace
+	// Labels, and their conditions are added to Conditions.
+	Resources map[string]Match `json:"resources,omitempty"`
+}
+
+// For returns the match of one resource.
+func (m *Match) For(resource string) *Match {
+	if !m.setsApart(resource) {
+		return m
+	}
+	own := m.Resources[resource]
+	return &Match{Labels: own.Labels, Conditions: slices.Concat(m.Conditions, own.Conditions)}
+}
+
+func (m *Match) setsApart(resource string) bool {
+	if m == nil {
+		return false
+	}
+	_, ok := m.Resources[resource]
+	return ok
 }
 
 const anyValue = "*"
@@ -72,37 +93,64 @@ type WebhookMatch struct {
 	MatchConditions []admissionregistrationv1.MatchCondition     `json:"matchConditions"`
 }
 
-// BuiltInWebhookMatch returns the requests for built-in resources that the webhook must be asked
-// about, for the objects themselves (Main) or for Scale. These need two webhooks, because an object
-// selector never matches a Scale.
+// WebhookTarget tells apart the requests that need a webhook of their own, because a webhook has only one object selector.
+type WebhookTarget struct {
+	// Resource is one of Match.Resources, or empty for all others.
+	Resource string
+	// IsScale stands for the scale subresource, which no object selector matches.
+	IsScale bool
+}
+
+func (m *Match) targetOf(resource, subresource string) WebhookTarget {
+	target := WebhookTarget{IsScale: subresource == Scale}
+	if m.setsApart(resource) {
+		target.Resource = resource
+	}
+	return target
+}
+
+// BuiltInWebhookMatch returns the requests for built-in resources that the webhook of a target must be asked about.
 //
 // A request for an object is sent only if a rule reads the live state for it or objects to it.
 // Every other request is therefore admitted while the webhook is down.
-func BuiltInWebhookMatch(c *Catalogue, subresource, controller string) (WebhookMatch, error) {
-	operations := map[string][]Operation{}
+func BuiltInWebhookMatch(c *Catalogue, target WebhookTarget, controller string) (WebhookMatch, error) {
+	type endpoint struct{ resource, subresource string }
+	operations := map[endpoint][]Operation{}
 	var clauses []string
 	for _, r := range c.Rules {
-		if !r.In(LayerWebhook) || !slices.Contains(r.RunsFor(), subresource) || !isBuiltIn(r.AppliesTo()[0]) {
-			continue
+		for _, subresource := range r.RunsFor() {
+			resources := slices.DeleteFunc(slices.Clone(r.AppliesTo()), func(resource string) bool {
+				return !isBuiltIn(resource) || c.Match.targetOf(resource, subresource) != target
+			})
+			if !r.In(LayerWebhook) || len(resources) == 0 {
+				continue
+			}
+			for _, resource := range resources {
+				at := endpoint{resource, subresource}
+				operations[at] = append(operations[at], r.RunsOn()...)
+			}
+			clause, err := r.couldObject(resources, subresource)
+			if err != nil {
+				return WebhookMatch{}, fmt.Errorf("rule %s: %w", r.ID, err)
+			}
+			if !slices.Contains(clauses, clause) {
+				clauses = append(clauses, clause)
+			}
 		}
-		for _, resource := range r.AppliesTo() {
-			operations[resource] = append(operations[resource], r.RunsOn()...)
-		}
-		clause, err := r.couldObject()
-		if err != nil {
-			return WebhookMatch{}, fmt.Errorf("rule %s: %w", r.ID, err)
-		}
-		clauses = append(clauses, clause)
 	}
-	m := WebhookMatch{ObjectSelector: &metav1.LabelSelector{}, MatchConditions: append(c.Match.conditions(), notTheController(controller))}
-	for _, resource := range slices.Sorted(maps.Keys(operations)) {
-		m.Rules = append(m.Rules, ruleWithOperations(resource, subresource, operations[resource]))
+	match := c.Match.For(target.Resource)
+	m := WebhookMatch{ObjectSelector: &metav1.LabelSelector{}, MatchConditions: append(match.conditions(), notTheController(controller))}
+	byName := func(a, b endpoint) int {
+		return cmp.Or(cmp.Compare(a.resource, b.resource), cmp.Compare(a.subresource, b.subresource))
 	}
-	if subresource == Scale {
-		m.MatchConditions = append(m.MatchConditions, c.Match.scaleCondition())
+	for _, at := range slices.SortedFunc(maps.Keys(operations), byName) {
+		m.Rules = append(m.Rules, ruleWithOperations(at.resource, at.subresource, operations[at]))
+	}
+	if target.IsScale {
+		m.MatchConditions = append(m.MatchConditions, match.scaleCondition())
 		return m, nil
 	}
-	if selector := c.Match.objectSelector(); selector != nil {
+	if selector := match.objectSelector(); selector != nil {
 		m.ObjectSelector = selector
 	}
 	if len(clauses) > 0 {
@@ -117,6 +165,9 @@ func ruleWithOperations(resource, subresource string, operations []Operation) ad
 		APIGroups: []string{gvr.Group}, APIVersions: []string{gvr.Version}, Resources: []string{path.Join(gvr.Resource, subresource)},
 		Scope: new(admissionregistrationv1.NamespacedScope),
 	}}
+	if builtIns()[resource].ClusterScoped {
+		rule.Scope = new(admissionregistrationv1.ClusterScope)
+	}
 	slices.Sort(operations)
 	for _, op := range slices.Compact(operations) {
 		rule.Operations = append(rule.Operations, admissionregistrationv1.OperationType(op))
@@ -124,16 +175,19 @@ func ruleWithOperations(resource, subresource string, operations []Operation) ad
 	return rule
 }
 
-// couldObject returns an expression that is true for every request that the rule objects to.
-func (r *Rule) couldObject() (string, error) {
+// couldObject returns an expression that is true for every request for these resources that the rule objects to.
+func (r *Rule) couldObject(of []string, subresource string) (string, error) {
 	var resources, operations []string
-	for _, resource := range r.AppliesTo() {
+	for _, resource := range of {
 		resources = append(resources, literal(path.Base(resource)))
 	}
 	for _, op := range r.RunsOn() {
 		operations = append(operations, literal(string(op)))
 	}
 	applies := fmt.Sprintf("request.resource.resource in [%s] && request.operation in [%s]", strings.Join(resources, ", "), strings.Join(operations, ", "))
+	if slices.Contains(r.RunsOn(), Update) { // No other operation has subresources.
+		applies += fmt.Sprintf(" && %s == %s", subresourceVar, literal(subresource))
+	}
 	if len(r.Live) > 0 || len(r.Variables) > 0 || r.Path != "" { // a match condition has neither live reads nor variables
 		return applies, nil
 	}

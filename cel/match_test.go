@@ -9,12 +9,13 @@ import (
 
 func TestBuiltInWebhookMatch(t *testing.T) {
 	c, err := Load(fstest.MapFS{
-		"policy.yaml": {Data: []byte("match: {labels: {app: shop, shard: '*'}, conditions: [{name: always, expression: 'true'}]}")},
-		"a.yaml":      {Data: []byte("{id: a, resource: v1/pods, operations: [DELETE], layers: [webhook], live: {all: {resource: v1/pods}}, expression: 'live.all == []'}")},
-		"b.yaml":      {Data: []byte("{id: b, resource: v1/pods, operations: [UPDATE], layers: [webhook], expression: self.spec == oldSelf.spec}")},
-		"c.yaml":      {Data: []byte("{id: c, resource: apps/v1/statefulsets, operations: [UPDATE], subresources: [scale], layers: [webhook], expression: 'false'}")},
-		"d.yaml":      {Data: []byte("{id: d, resource: v1/services, layers: [vap], expression: 'false'}")},
-		"e.yaml":      {Data: []byte("{id: e, resource: widgets, layers: [webhook], expression: 'false'}")},
+		"policy.yaml": {Data: []byte("match: {labels: {app: shop, shard: '*'}, conditions: [{name: always, expression: 'true'}],\n" +
+			"  resources: {v1/nodes: {conditions: [{name: never, expression: 'false'}]}}}")},
+		"a.yaml": {Data: []byte("{id: a, resources: [v1/pods, v1/nodes], operations: [DELETE], layers: [webhook], live: {all: {resource: v1/pods}}, expression: 'live.all == []'}")},
+		"b.yaml": {Data: []byte("{id: b, resource: v1/pods, operations: [UPDATE], layers: [webhook], expression: self.spec == oldSelf.spec}")},
+		"c.yaml": {Data: []byte("{id: c, resource: apps/v1/statefulsets, operations: [UPDATE], subresources: [scale], layers: [webhook], expression: 'false'}")},
+		"d.yaml": {Data: []byte("{id: d, resource: v1/services, layers: [vap], expression: 'false'}")},
+		"e.yaml": {Data: []byte("{id: e, resource: widgets, layers: [webhook], expression: 'false'}")},
 	}, ".")
 	if err != nil {
 		t.Fatal(err)
@@ -25,21 +26,28 @@ func TestBuiltInWebhookMatch(t *testing.T) {
 - expression: request.userInfo.username != 'robot'
   name: not-the-controller
 `
-	for subresource, want := range map[string]string{
-		Main: common + `- expression: |-
+	for target, want := range map[WebhookTarget]string{
+		{}: common + `- expression: |-
     request.resource.resource in ['pods'] && request.operation in ['DELETE']
-    || request.resource.resource in ['pods'] && request.operation in ['UPDATE'] && !(
+    || request.resource.resource in ['pods'] && request.operation in ['UPDATE'] && request.?subResource.orValue('') == '' && !(
     object.spec == oldObject.spec
     )
   name: a-rule-could-object
 objectSelector: {matchLabels: {app: shop}, matchExpressions: [{key: shard, operator: Exists}]}
 rules: [{apiGroups: [""], apiVersions: [v1], operations: [DELETE, UPDATE], resources: [pods], scope: Namespaced}]`,
-		Scale: common + `- expression: sets.contains(oldObject.?status.?selector.orValue('').split(','), ['app=shop'])
+		{Resource: "v1/nodes"}: `matchConditions:
+- {name: always, expression: "true"}
+- {name: never, expression: "false"}
+- {name: not-the-controller, expression: request.userInfo.username != 'robot'}
+- {name: a-rule-could-object, expression: "request.resource.resource in ['nodes'] && request.operation in ['DELETE']"}
+objectSelector: {}
+rules: [{apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [nodes], scope: Cluster}]`,
+		{IsScale: true}: common + `- expression: sets.contains(oldObject.?status.?selector.orValue('').split(','), ['app=shop'])
   name: selects-matching-pods
 objectSelector: {}
 rules: [{apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets/scale], scope: Namespaced}]`,
 	} {
-		match, err := BuiltInWebhookMatch(c, subresource, "robot")
+		match, err := BuiltInWebhookMatch(c, target, "robot")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +57,7 @@ rules: [{apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: 
 		}
 		got, _ := yaml.Marshal(match)
 		if text, _ := yaml.Marshal(wanted); string(got) != string(text) {
-			t.Errorf("subresource %q: got\n%s\nwant\n%s", subresource, got, text)
+			t.Errorf("%+v: got\n%s\nwant\n%s", target, got, text)
 		}
 	}
 }

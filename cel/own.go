@@ -218,7 +218,7 @@ const (
 )
 
 var (
-	ownVariables = []celgo.EnvOption{authorizerVariable, celgo.Variable(factsVar, factsType.CelType()), celgo.Variable(nowVar, celgo.TimestampType)}
+	ownVariables = []celgo.EnvOption{authorizerVariable, celgo.Variable(factsVar, factsType.CelType()), nowVariable}
 	ownEnv       = sync.OnceValues(func() (*celgo.Env, error) {
 		return newTypedGateEnv(celgo.DynType, []*apiservercel.DeclType{factsType}, append(slices.Clone(ownVariables), liveVariable)...)
 	})
@@ -236,8 +236,6 @@ type ownActivation struct {
 // ResolveName implements interpreter.Activation.
 func (a *ownActivation) ResolveName(name string) (any, bool) {
 	switch name {
-	case nowVar:
-		return types.Timestamp{Time: a.request.Now.UTC()}, !a.request.Now.IsZero()
 	case factsVar:
 		if a.facts == nil {
 			a.facts = lazyFacts(a.request)

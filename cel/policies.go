@@ -50,7 +50,7 @@ func Policies(c *Catalogue, controller string) ([]*admissionregistrationv1.Valid
 			gvr := ResolveResource(resource, schema.GroupVersion{Group: c.Group, Version: "*"})
 			name := clause.policy(gvr.Resource)
 			if drafts[name] == nil {
-				drafts[name] = &draft{name: name, resource: gvr, limits: c.Match}
+				drafts[name] = &draft{name: name, resource: gvr, limits: c.Match.For(resource)}
 			}
 			if drafts[name].resource != gvr {
 				problems = append(problems, fmt.Errorf("write rule %s as a policy: a built-in and a custom resource are both called %s; put their rules in separate directories", r.ID, gvr.Resource))
@@ -131,7 +131,7 @@ func (d *draft) operations() []Operation {
 }
 
 func (d *draft) subresources() []string {
-	return inAnyClause([]string{Main, Status}, func(c clause, s string) bool {
+	return inAnyClause([]string{Main, Status, Resize}, func(c clause, s string) bool {
 		return slices.Contains(c.subresources, s)
 	}, d.clauses)
 }

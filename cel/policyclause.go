@@ -98,7 +98,7 @@ func isScale(subresource string) bool { return subresource == Scale }
 
 func (c clause) policy(resource string) string {
 	name := policyPrefix + resource
-	if !slices.Contains(c.subresources, Main) {
+	if slices.Equal(c.subresources, []string{Status}) {
 		name += statusSuffix
 	}
 	if c.exempt {

@@ -12,7 +12,7 @@ import (
 type Request struct {
 	Operation   Operation
 	Resource    string // as rules name it, e.g. etcds or v1/pods
-	Subresource string // Main, Status or Scale
+	Subresource string // Main, Status, Scale or Resize
 	Namespace   string
 	Name        string // empty with generateName
 	User        authenticationv1.UserInfo
@@ -29,11 +29,15 @@ type Request struct {
 	Live map[string]any
 	// Reservations are the variable reservations of a rule that reads live objects.
 	Reservations []Reservation
+	// EtcdName is the variable etcdName in the name or the selector of a live read. It is the Etcd in Namespace whose members
+	// the request could disrupt. A request for a Node is judged once for each such Etcd.
+	EtcdName string
+	// Now is the variable now of an AdmissionRule, and of a rule that reads live objects. If it is zero, a rule that uses it
+	// ends in an error, and no exception is in force.
+	Now time.Time
 
 	// The remaining fields are read only by AdmissionRules.
 
-	// Now is the variable now. If it is zero, a rule that uses it ends in an error, and no exception is in force.
-	Now time.Time
 	// NamespaceLabels and Facts are read from Cluster if they are nil.
 	NamespaceLabels map[string]string
 	Facts           *Facts

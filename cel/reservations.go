@@ -14,7 +14,10 @@ type Reservation struct {
 	Description string `json:"description"`
 }
 
-const reservationsVar = "reservations"
+const (
+	reservationsVar = "reservations"
+	etcdNameVar     = "etcdName"
+)
 
 var reservationsVariable = celgo.Variable(reservationsVar, celgo.ListType(celgo.MapType(celgo.StringType, celgo.StringType)))
 

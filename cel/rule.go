@@ -46,7 +46,12 @@ const (
 	Main   = ""
 	Status = "status"
 	Scale  = "scale"
+	// Resize is a subresource of pods, whose requests have the whole pod.
+	Resize = "resize"
 )
+
+// Subresources lists what a rule can name.
+func Subresources() []string { return []string{Main, Status, Scale, Resize} }
 
 // LiveRead is something of the live world that the webhook reads, uncached,
 // before a rule is judged. The result is bound to live.NAME: the object, or null
@@ -55,7 +60,7 @@ type LiveRead struct {
 	// Resource is the plural name within the catalogue's API group, or the name of
 	// a built-in resource (see BuiltIns).
 	Resource string `json:"resource"`
-	// Name is a CEL expression over self, oldSelf and request that gives the
+	// Name is a CEL expression over self, oldSelf, request and etcdName that gives the
 	// object's name in the request's namespace. Empty lists the namespace.
 	Name string `json:"name,omitempty"`
 	// Selector is such an expression that gives a label selector, which limits
@@ -122,6 +127,8 @@ type Rule struct {
 
 	// File is where the rule was read from.
 	File string `json:"-"`
+	// Shared is set if the rule reads its folder's shared variables. Variables and Live then include those.
+	Shared *Shared `json:"-"`
 	// Own is set for a rule that was made from an AdmissionRule. See OwnRule.
 	Own *v1alpha1.AdmissionRuleSpec `json:"-"`
 }

@@ -79,7 +79,7 @@ func (c *checks) want(ok bool, format string, args ...any) {
 
 func (c *checks) wantResource(field, name string) {
 	if strings.Contains(name, "/") {
-		c.want(isBuiltIn(name), "%s %q: must be a namespaced built-in resource, such as v1/pods or apps/v1/statefulsets", field, name)
+		c.want(isBuiltIn(name), "%s %q: must be a built-in resource, such as v1/pods or apps/v1/statefulsets", field, name)
 		return
 	}
 	c.want(idForm.MatchString(name), "%s %q: must be a lowercase plural resource name", field, name)
@@ -98,7 +98,7 @@ func (r *Rule) nameProblems() []string {
 		areBuiltIn := !slices.ContainsFunc(r.Resources, func(name string) bool { return !isBuiltIn(name) })
 		c.want(r.Resource == "" || r.Resource == r.Resources[0] && !areBuiltIn, "resources: cannot be set together with resource")
 		c.want(known(r.Resources, r.Resources...) && (areBuiltIn || areCustom),
-			"resources %q: must be namespaced built-in resources, such as v1/pods, or only custom resources, without duplicates", r.Resources)
+			"resources %q: must be built-in resources, such as v1/pods, or only custom resources, without duplicates", r.Resources)
 	}
 	c.want(r.Path == "" || pathForm.MatchString(r.Path), "path %q: must be property names separated by dots", r.Path)
 	c.want(strings.TrimSpace(r.Expression) != "", "expression: a CEL expression is required")
@@ -111,8 +111,8 @@ func (r *Rule) variableProblems() []string {
 		"variables: a CRD's validation rules cannot have variables; remove the layer crd, or write each value out in the expression")
 	for i, v := range r.Variables {
 		problem := r.variableProblem(i)
-		c.want(problem == "", "variables[%d].name: %s", i, problem)
-		c.want(strings.TrimSpace(v.Expression) != "", "variables[%d].expression: a CEL expression is required", i)
+		c.want(problem == "", "variables[%d].name: %s", i-r.SharedCount(), problem)
+		c.want(strings.TrimSpace(v.Expression) != "", "variables[%d].expression: a CEL expression is required", i-r.SharedCount())
 	}
 	return c
 }
@@ -163,11 +163,12 @@ func (r *Rule) scopeProblems() []string {
 	var c checks
 	c.want(known(r.Operations, Create, Update, Delete),
 		"operations %v: must be CREATE, UPDATE or DELETE, without duplicates", r.Operations)
-	c.want(known(r.Subresources, Main, Status, Scale),
-		"subresources %q: must be \"\", status or scale, without duplicates", r.Subresources)
+	c.want(known(r.Subresources, Subresources()...),
+		"subresources %q: must be \"\", status, scale or resize, without duplicates", r.Subresources)
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
 		c.want(identForm.MatchString(name), "live.%s: must be a CEL identifier", name)
 		c.wantResource("live."+name+".resource", r.Live[name].Resource)
+		c.want(!builtIns()[r.Live[name].Resource].ClusterScoped, "live.%s.resource: must be a namespaced resource", name)
 		c.want(r.Live[name].Name == "" || r.Live[name].Selector == "", "live.%s: name and selector cannot both be set", name)
 	}
 	return c

@@ -155,30 +155,50 @@ func undefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok
 
 // gateVariable is a compiled variable.
 type gateVariable struct {
-	reference  string
-	program    celgo.Program
-	isOptional bool
+	reference string
+	program   celgo.Program
+	valueType *celgo.Type
+	// env declares this variable and the earlier ones.
+	env *celgo.Env
 }
 
-// compileVariables compiles each variable with the earlier ones, and extends the rule's two
-// environments by all of them. A variable has the type of its expression.
-func (g *gateRule) compileVariables(env, messageEnv *celgo.Env) (_, _ *celgo.Env, err error) {
-	r := g.rule
-	if len(r.Variables) == 0 {
-		return env, messageEnv, nil
+// compileVariables compiles each variable with the earlier ones. A variable has the type of its expression.
+func (r *Rule) compileVariables() ([]*gateVariable, error) {
+	env, _, err := r.gateEnvs()
+	if err != nil {
+		return nil, err
+	}
+	compiled, err := r.compiledShared(env)
+	for err == nil && len(compiled) < len(r.Variables) {
+		compiled, err = r.compileNextVariable(env, compiled)
+	}
+	return compiled, err
+}
+
+func (r *Rule) compileNextVariable(env *celgo.Env, compiled []*gateVariable) ([]*gateVariable, error) {
+	i := len(compiled)
+	if i > 0 {
+		env = compiled[i-1].env
+	}
+	v := r.Variables[i]
+	program, checked, err := r.compile(env, v.Expression, r.Variables[:i])
+	if err == nil {
+		env, err = env.Extend(celgo.Variable(v.Reference(), checked.OutputType()))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("variables[%d] (%s): %w", i-r.SharedCount(), v.Name, err)
+	}
+	return append(compiled, &gateVariable{v.Reference(), program, checked.OutputType(), env}), nil
+}
+
+// declareVariables returns the rule's two environments with all its variables.
+func (g *gateRule) declareVariables(env, messageEnv *celgo.Env) (_, _ *celgo.Env, err error) {
+	if g.variables, err = g.rule.compileVariables(); len(g.variables) == 0 {
+		return env, messageEnv, err
 	}
 	var declarations []celgo.EnvOption
-	for i, v := range r.Variables {
-		program, checked, err := r.compile(env, v.Expression, r.Variables[:i])
-		if err == nil {
-			declarations = append(declarations, celgo.Variable(v.Reference(), checked.OutputType()))
-			env, err = env.Extend(declarations[i])
-		}
-		if err != nil {
-			return nil, nil, fmt.Errorf("variables[%d] (%s): %w", i, v.Name, err)
-		}
-		isOptional := checked.OutputType().TypeName() == types.OptionalType.TypeName()
-		g.variables = append(g.variables, gateVariable{v.Reference(), program, isOptional})
+	for _, v := range g.variables {
+		env, declarations = v.env, append(declarations, celgo.Variable(v.reference, v.valueType))
 	}
 	messageEnv, err = messageEnv.Extend(declarations...)
 	return env, messageEnv, err
@@ -197,7 +217,8 @@ func (r *Rule) variablesProblem() error {
 		return err
 	}
 	// A policy's variable has no optional type, so has() would find no field in it.
-	if i := slices.IndexFunc(g.variables, func(v gateVariable) bool { return v.isOptional }); i >= 0 {
+	isOptional := func(v *gateVariable) bool { return v.valueType.TypeName() == types.OptionalType.TypeName() }
+	if i := slices.IndexFunc(g.variables, isOptional); i >= 0 {
 		return fmt.Errorf("variables[%d] (%s): an optional value is %w; end the expression with orValue()",
 			i, r.Variables[i].Name, ErrNotForPolicy)
 	}
@@ -207,25 +228,26 @@ func (r *Rule) variablesProblem() error {
 // variableActivation adds a rule's variables, and charges their cost to the request's budget.
 type variableActivation struct {
 	interpreter.Activation
-	variables []gateVariable
-	values    []ref.Val
+	variables []*gateVariable
+	values    map[*gateVariable]ref.Val
 	ctx       context.Context
 	budget    *uint64
 }
 
 // ResolveName implements interpreter.Activation.
 func (a *variableActivation) ResolveName(name string) (any, bool) {
-	i := slices.IndexFunc(a.variables, func(v gateVariable) bool { return v.reference == name })
+	i := slices.IndexFunc(a.variables, func(v *gateVariable) bool { return v.reference == name })
 	if i < 0 {
 		return a.Activation.ResolveName(name)
 	}
-	if a.values[i] == nil {
-		a.values[i] = a.evaluate(a.variables[i])
+	v := a.variables[i]
+	if a.values[v] == nil {
+		a.values[v] = a.evaluate(v)
 	}
-	return a.values[i], true
+	return a.values[v], true
 }
 
-func (a *variableActivation) evaluate(v gateVariable) ref.Val {
+func (a *variableActivation) evaluate(v *gateVariable) ref.Val {
 	if *a.budget == 0 {
 		return types.WrapErr(errors.New(outOfBudget))
 	}

@@ -90,10 +90,14 @@ func TestTheWebhookIsAskedWhereARuleJudges(t *testing.T) {
 func TestTheWebhookFailsClosedForOwnObjectsAlone(t *testing.T) {
 	for _, w := range only[*admissionregistrationv1.ValidatingWebhookConfiguration](t).Webhooks {
 		sideEffects := admissionregistrationv1.SideEffectClassNoneOnDryRun // Each records Events, and one reserves deletions.
-		if *w.FailurePolicy != admissionregistrationv1.Fail || *w.MatchPolicy != admissionregistrationv1.Equivalent ||
+		failurePolicy := admissionregistrationv1.Fail
+		if w.Name == components.NodeWebhook {
+			failurePolicy = admissionregistrationv1.Ignore
+		}
+		if *w.FailurePolicy != failurePolicy || *w.MatchPolicy != admissionregistrationv1.Equivalent ||
 			*w.SideEffects != sideEffects || *w.TimeoutSeconds != 5 {
-			t.Errorf("%s: failure policy %s, match policy %s, side effects %s, timeout %d s; want Fail, Equivalent, %s, 5 s",
-				w.Name, *w.FailurePolicy, *w.MatchPolicy, *w.SideEffects, *w.TimeoutSeconds, sideEffects)
+			t.Errorf("%s: failure policy %s, match policy %s, side effects %s, timeout %d s; want %s, Equivalent, %s, 5 s",
+				w.Name, *w.FailurePolicy, *w.MatchPolicy, *w.SideEffects, *w.TimeoutSeconds, failurePolicy, sideEffects)
 		}
 		if w.NamespaceSelector != nil || w.ObjectSelector != nil {
 			t.Errorf("%s has a selector: a label would be a way around it", w.Name)

@@ -78,3 +78,5 @@ func BenchmarkHandler(b *testing.B) {
 		serve()
 	}
 }
+
+func (free) ReadShared(context.Context, *cel.Request, string, any) error { return cel.ErrNoVariable }

@@ -11,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -30,6 +32,11 @@ const (
 	// The controller restarts a pod in a way that does not reserve in the PDB by itself, or removes a member.
 	restartPod
 	removeMember
+	taintNode
+	deleteNode
+	// These two take effect only on a pod whose kubelet is silent.
+	deleteSilentPod
+	evictSilentPod
 )
 
 type disruption struct {
@@ -37,10 +44,12 @@ type disruption struct {
 	member int
 }
 
-func isOfController(d disruption) bool { return d.kind >= restartPod }
+func isOfController(d disruption) bool { return d.kind == restartPod || d.kind == removeMember }
 
 func (d disruption) String() string {
-	return fmt.Sprint([]string{"delete pod ", "delete PVC ", "evict ", "restart ", "remove "}[d.kind], d.member)
+	return fmt.Sprint([]string{
+		"delete pod ", "delete PVC ", "evict ", "restart ", "remove ", "taint Node ", "delete Node ", "delete silent pod ", "evict silent pod ",
+	}[d.kind], d.member)
 }
 
 // sources is a set of the things that a request can read.
@@ -131,6 +140,9 @@ func (r *replay) Get(_ context.Context, key client.ObjectKey, into client.Object
 			*object = *r.leases.object(r.values.lease)
 			return nil
 		}
+	case *corev1.Node:
+		object.Name, object.UID = key.Name, types.UID("uid-"+key.Name)
+		return nil
 	case *v1alpha1.Etcd:
 		if r.knows(fromStatus) {
 			*object = *r.etcd(r.values.status)
@@ -153,6 +165,12 @@ func (r *replay) List(_ context.Context, into client.ObjectList, _ ...client.Lis
 		}
 	}
 	return nil
+}
+
+// PodsOnNode only tells the webhook which Etcd to judge, and there is only one.
+func (*replay) PodsOnNode(context.Context, string, string, string) ([]any, error) {
+	pod, err := runtime.DefaultUnstructuredConverter.ToUnstructured(readyPod(0))
+	return []any{pod}, err
 }
 
 func (r *replay) Create(ctx context.Context, lease client.Object, _ ...client.CreateOption) error {
@@ -187,20 +205,36 @@ func (x *explorer) planOf(d disruption, k knowledge) *plan {
 	}
 	r := &replay{explorer: x, knowledge: k}
 	switch d.kind {
-	case deletePod, deletePVC:
-		object := map[requestKind]client.Object{deletePod: readyPod(d.member), deletePVC: memberPVC(d.member, false)}[d.kind]
-		g := x.newGate(r)
-		if x.hasLeaseFailed && d.member == 0 {
-			g.reservations.LeaseFailedAt.Store(client.ObjectKey{Namespace: object.GetNamespace(), Name: "orders"}, noon)
-		}
-		r.plan.isAdmitted = askToDelete(x.t.Context(), x.t, g, Path, object, false).Allowed
+	case deletePod, deletePVC, taintNode, deleteNode, deleteSilentPod:
+		r.review(d)
 	case evictPod:
 		r.evict(d.member)
+	case evictSilentPod:
+		// The eviction API reserves nothing for an unready pod.
+		r.plan.isAdmitted = r.knows(fromPods) && r.values.pods[d.member] == podSilent && r.knows(fromPDB) && !r.values.pdb.isShort
 	default:
 		r.stop(d)
 	}
 	x.plans[question{d, k}] = &r.plan
 	return &r.plan
+}
+
+// review is the webhook.
+func (r *replay) review(d disruption) {
+	g := r.newGate(r)
+	g.pods = r
+	if r.hasLeaseFailed && d.member == 0 {
+		g.reservations.LeaseFailedAt.Store(client.ObjectKey{Namespace: "ns", Name: "orders"}, noon)
+	}
+	if d.kind == taintNode {
+		r.plan.isAdmitted = askToTaint(r.t.Context(), r.t, g, memberNode(d.member)).Allowed
+		return
+	}
+	object := map[requestKind]client.Object{
+		deletePod: readyPod(d.member), deletePVC: memberPVC(d.member, false),
+		deleteNode: memberNode(d.member), deleteSilentPod: silentPod(d.member),
+	}[d.kind]
+	r.plan.isAdmitted = askToDelete(r.t.Context(), r.t, g, Path, object, false).Allowed
 }
 
 // evict is the eviction API for a ready pod.

@@ -46,6 +46,7 @@ func TestExplorationFindsLostQuorumsWithoutReservations(t *testing.T) {
 	for _, requests := range [][]disruption{
 		{{deletePod, 0}, {deletePod, 1}}, {{deletePVC, 0}, {deletePVC, 1}},
 		{{deletePVC, 0}, {evictPod, 1}}, {{deletePod, 0}, {removeMember, 2}},
+		{{taintNode, 0}, {taintNode, 1}}, {{deleteNode, 0}, {evictPod, 1}},
 	} {
 		x := newExplorer(t, scenario{pods: 3, listed: 3, replicas: 3, hasPDB: true, requests: requests})
 		x.newGate = func(api client.Client) *Gate {
@@ -69,19 +70,21 @@ type scenario struct {
 	timePasses bool
 	// hasLeaseFailed makes the replica that gets the requests for the first member write the Lease first.
 	hasLeaseFailed bool
-	requests       []disruption
+	// silent are the members whose kubelets may fall silent.
+	silent   ordinals
+	requests []disruption
 }
 
 func (c scenario) String() string {
-	return fmt.Sprintf("%d voters of which %d are listed, PDB: %t, pods return: %t, time passes: %t, %v",
-		c.pods, c.listed, c.hasPDB, c.podsReturn, c.timePasses, c.requests)
+	return fmt.Sprintf("%d voters of which %d are listed, PDB: %t, pods return: %t, time passes: %t, silent: %05b, %v",
+		c.pods, c.listed, c.hasPDB, c.podsReturn, c.timePasses, c.silent, c.requests)
 }
 
 func scenarios(isShort bool) (all []scenario) {
 	add := func(c scenario, requests ...disruption) {
 		c.requests = requests
 		// Nothing holds an eviction without a PDB, and a reconcile takes one action.
-		hasEviction := slices.ContainsFunc(requests, func(d disruption) bool { return d.kind == evictPod })
+		hasEviction := slices.ContainsFunc(requests, func(d disruption) bool { return d.kind == evictPod || d.kind == evictSilentPod })
 		first := slices.IndexFunc(requests, isOfController)
 		if (c.hasPDB || !hasEviction) && (first < 0 || !slices.ContainsFunc(requests[first+1:], isOfController)) {
 			all = append(all, c)
@@ -112,6 +115,23 @@ func scenarios(isShort bool) (all []scenario) {
 			}
 		}
 		add(three, disruption{deletePod, 0}, disruption{deletePod, 0}, disruption{deletePod, 1})
+		for a := taintNode; a <= deleteNode; a++ {
+			for b := deletePod; b <= a; b++ {
+				for _, c := range []scenario{three, returning, expiring} {
+					add(c, disruption{a, 0}, disruption{b, 1})
+				}
+				add(scenario{pods: 4, listed: 3, replicas: 5, hasPDB: hasPDB}, disruption{a, 3}, disruption{b, 0})
+				for c := deletePod; c <= b && !isShort; c++ {
+					add(five, disruption{a, 0}, disruption{b, 1}, disruption{c, 2})
+				}
+			}
+		}
+		silent := scenario{pods: 3, listed: 3, replicas: 3, hasPDB: hasPDB, silent: firstOrdinals(2)}
+		for a := taintNode; a <= evictSilentPod; a++ {
+			for b := deletePod; b <= a; b++ {
+				add(silent, disruption{a, 0}, disruption{b, 1})
+			}
+		}
 	}
 	return all
 }
@@ -204,6 +224,8 @@ func (x *explorer) brokenPromise(s exploredState) string {
 	switch {
 	case s.running().count() < quorum:
 		return "the running voters are no quorum"
+	case (s.running() &^ s.doomed).count() < quorum:
+		return "the running voters that keep their Nodes are no quorum"
 	case (s.voters &^ s.deletedPVCs).count() < quorum:
 		return "the voters that keep their data are no quorum"
 	// Kubernetes drops the entry for a PVC while its pod is missing. An eviction then counts on the next pod, which does serve.
@@ -211,7 +233,7 @@ func (x *explorer) brokenPromise(s exploredState) string {
 	case (s.running()&^s.deletedPVCs).count() < quorum && !(x.hasPDB && (x.podsReturn || slices.ContainsFunc(x.requests, isOfController))):
 		return "the running voters that keep their data are no quorum"
 	// The intent to remove a member holds others even if the removal has to wait.
-	case areAllOver && !s.hasExpired && s.status.intended == 0 && !x.hasLeaseFailed &&
+	case areAllOver && !s.hasExpired && s.status.intended == 0 && !x.hasLeaseFailed && x.silent == 0 &&
 		admitted.count() < min(targets.count(), (x.pods-1)/2):
 		return "fewer disruptions were admitted than the Etcd can spare"
 	}
@@ -232,6 +254,7 @@ func (x *explorer) successors(s exploredState, visit visitor) {
 	}
 	x.runDisruptionController(s, visit)
 	x.replacePods(s, visit)
+	x.actOnNodes(s, visit)
 	x.expire(s, visit)
 }
 
@@ -258,10 +281,28 @@ func (x *explorer) replacePods(s exploredState, visit visitor) {
 	}
 }
 
+// actOnNodes is what Kubernetes does without asking: it deletes the pods of doomed members, and marks those of silent kubelets.
+// The PDB follows the latter at once. Until it does, Kubernetes would let even two evictions pass.
+func (x *explorer) actOnNodes(s exploredState, visit visitor) {
+	for i, pod := range s.pods {
+		if next := s.stored; s.doomed.has(i) {
+			next.pods[i], next.doomed = podTerminating, next.doomed&^(1<<i)
+			x.change(s, next, explorationStep{"Kubernetes deletes the pod of a deleted or tainted Node", -1}, visit)
+		}
+		if synced, next := s, s.stored; x.silent.has(i) && pod == podReady {
+			next.pods[i] = podSilent
+			if x.hasPDB {
+				synced.cachedPods, next.pdb = next.pods, x.syncPDB(next, next.pods)
+			}
+			x.change(synced, next, explorationStep{"a kubelet falls silent", -1}, visit)
+		}
+	}
+}
+
 // expire lets the lifetime of all reservations pass, once. No request and no cache lags that long, so
-// the requests that have begun are dead.
+// the requests that have begun are dead. A doomed pod has gone by then, or the manager has renewed its reservation.
 func (x *explorer) expire(s exploredState, visit visitor) {
-	if s.hasExpired || !x.timePasses || s.lease == 0 {
+	if s.hasExpired || !x.timePasses || s.lease == 0 || s.doomed != 0 {
 		return
 	}
 	s.hasExpired, s.lease, s.cachedPods = true, x.leases.expired(s.lease), s.pods
@@ -332,7 +373,15 @@ func (d disruption) apply(s stored) stored {
 		s.deletedPVCs |= 1 << d.member
 	case d.kind == removeMember:
 		s.voters &^= 1 << d.member
-	case s.pods[d.member] == podReady:
+	case d.kind == taintNode || d.kind == deleteNode:
+		if pod := s.pods[d.member]; pod == podReady || pod == podSilent {
+			s.doomed |= 1 << d.member
+		}
+	case d.kind == deleteSilentPod || d.kind == evictSilentPod:
+		if s.pods[d.member] == podSilent {
+			s.pods[d.member] = podTerminating
+		}
+	case s.pods[d.member] == podReady, s.pods[d.member] == podSilent && d.kind != deletePod:
 		s.pods[d.member] = podTerminating
 	}
 	return s

@@ -27,10 +27,13 @@ const (
 	podReady podPhase = iota
 	podTerminating
 	podMissing
-	podReplaced // and ready again
+	podReplaced // and ready again, on another node
+	// podSilent is not ready because its kubelet is silent. Its member votes.
+	podSilent
 )
 
-func (p podPhase) isReady() bool { return p == podReady || p == podReplaced }
+func (p podPhase) isReady() bool   { return p == podReady || p == podReplaced }
+func (p podPhase) isRunning() bool { return p.isReady() || p == podSilent }
 
 type podPhases [maxMembers]podPhase
 
@@ -58,7 +61,9 @@ const (
 )
 
 type pdbState struct {
-	allowed   int8
+	allowed int8
+	// isShort is set if fewer pods are healthy than the PDB needs. It matters only to silent pods.
+	isShort   bool
 	disrupted [maxMembers]entryAge
 }
 
@@ -76,11 +81,13 @@ type stored struct {
 	pods        podPhases
 	deletedPVCs ordinals
 	voters      ordinals
+	// doomed are the members whose Nodes are deleted or tainted. Their pods stay until Kubernetes gets to them.
+	doomed ordinals
 }
 
 func (s stored) running() (running ordinals) {
 	for i, pod := range s.pods {
-		if s.voters.has(i) && pod.isReady() {
+		if s.voters.has(i) && pod.isRunning() {
 			running |= 1 << i
 		}
 	}
@@ -92,7 +99,7 @@ func (c scenario) syncPDB(s stored, cached podPhases) (pdb pdbState) {
 	healthy := 0
 	for i, pod := range cached[:c.pods] {
 		// It drops an entry whose pod is Terminating or missing, or whose time is over.
-		if s.pdb.disrupted[i] == recentEntry && pod.isReady() {
+		if s.pdb.disrupted[i] == recentEntry && pod.isRunning() {
 			pdb.disrupted[i] = recentEntry
 		}
 		// Quorate's controller raises minAvailable for a deleted PVC and a removed member before an entry expires. Without
@@ -105,7 +112,8 @@ func (c scenario) syncPDB(s stored, cached podPhases) (pdb pdbState) {
 			healthy++
 		}
 	}
-	pdb.allowed = int8(max(0, healthy-guard.Quorum(max(c.pods, c.replicas))))
+	spare := healthy - guard.Quorum(max(c.pods, c.replicas))
+	pdb.allowed, pdb.isShort = int8(max(0, spare)), spare < 0 && c.silent != 0
 	return pdb
 }
 
@@ -114,6 +122,9 @@ var longAgo = noon.Add(-reservation.Lifetime)
 
 func (p pdbState) object() *policyv1.PodDisruptionBudget {
 	pdb := ordersPDB(int(p.allowed))
+	if p.isShort {
+		pdb.Status.DesiredHealthy = 1
+	}
 	pdb.Status.DisruptedPods = map[string]metav1.Time{}
 	for i, age := range p.disrupted {
 		if age != noEntry {
@@ -124,7 +135,7 @@ func (p pdbState) object() *policyv1.PodDisruptionBudget {
 }
 
 func pdbStateOf(pdb *policyv1.PodDisruptionBudget) pdbState {
-	p := pdbState{allowed: int8(pdb.Status.DisruptionsAllowed)}
+	p := pdbState{allowed: int8(pdb.Status.DisruptionsAllowed), isShort: pdb.Status.CurrentHealthy < pdb.Status.DesiredHealthy}
 	for i := range p.disrupted {
 		if at, ok := pdb.Status.DisruptedPods[podName(i)]; ok {
 			p.disrupted[i] = map[bool]entryAge{true: recentEntry, false: expiredEntry}[at.Time.Equal(noon)]
@@ -157,9 +168,12 @@ func (l *leases) expired(state leaseState) leaseState {
 }
 
 func (p podPhase) object(ordinal int) *corev1.Pod {
+	if p == podSilent {
+		return silentPod(ordinal)
+	}
 	pod := memberPod(ordinal, true, p == podTerminating) // A Terminating pod stays ready for a while.
 	if p == podReplaced {
-		pod.UID += "-2"
+		pod.UID, pod.Spec.NodeName = pod.UID+"-2", "spare"
 	}
 	return pod
 }
@@ -190,5 +204,6 @@ func membersIn(list memberList) (members []guard.Member, pods map[uint64]string)
 }
 
 func (s stored) String() string {
-	return fmt.Sprintf("pods %v, deleted PVCs %05b, voters %05b, PDB %v, status %05b", s.pods, s.deletedPVCs, s.voters, s.pdb, s.status)
+	return fmt.Sprintf("pods %v, deleted PVCs %05b, voters %05b, doomed %05b, PDB %v, status %05b",
+		s.pods, s.deletedPVCs, s.voters, s.doomed, s.pdb, s.status)
 }

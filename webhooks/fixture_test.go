@@ -153,3 +153,5 @@ func (f *fixture) post(t testing.TB, body string) *httptest.ResponseRecorder {
 	f.gate(t).ServeHTTP(w, r)
 	return w
 }
+
+func (*judge) ReadShared(context.Context, *cel.Request, string, any) error { return cel.ErrNoVariable }

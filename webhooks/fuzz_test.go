@@ -199,3 +199,5 @@ func TestFaultOf(t *testing.T) {
 		}
 	}
 }
+
+func (*strict) ReadShared(context.Context, *cel.Request, string, any) error { return cel.ErrNoVariable }

@@ -10,6 +10,8 @@ import (
 	"github.com/go-logr/logr"
 	admissionv1 "k8s.io/api/admission/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -24,9 +26,11 @@ type Judge interface {
 	JudgeAs(ctx context.Context, r *cel.Request, controller bool) cel.Verdict
 	// LiveReads tells what must be read before this request can be judged.
 	LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error)
+	// ReadShared evaluates a variable that the rules for a request share.
+	ReadShared(ctx context.Context, r *cel.Request, name string, into any) error
 }
 
-// Options are what a Gate is made of. All but Own, Reservations, Events, Budget and Log are required.
+// Options are what a Gate is made of. All but Own, Pods, Namespaces, Reservations, Events, Budget and Log are required.
 type Options struct {
 	Judge Judge
 	// Own enforces AdmissionRules. Without it, requests for that kind are refused.
@@ -34,6 +38,10 @@ type Options struct {
 	Resources Resources
 	Live      Live
 	Access    AccessReviewer
+	// Pods is required if Resources has Nodes.
+	Pods PodFinder
+	// Namespaces are those in which the gate may look for the members on a Node or a volume. None stands for all.
+	Namespaces []string
 	// Reservations reads and writes Leases and PodDisruptionBudgets, without a cache. If it is nil, the deletion of
 	// an Etcd's pod or PVC reserves nothing, and deletions that arrive together can all be admitted.
 	Reservations client.Client
@@ -66,6 +74,9 @@ type Gate struct {
 	inflight   *inflight
 	events     *eventSender
 
+	pods PodFinder
+	// namespaces has an empty name for all.
+	namespaces   []string
 	reservations *reservation.Book
 	now          func() time.Time
 }
@@ -76,6 +87,7 @@ func New(o Options) (*Gate, error) {
 	for name, missing := range map[string]bool{
 		"Judge": o.Judge == nil, "Resources": len(o.Resources) == 0, "Live": o.Live == nil,
 		"Access": o.Access == nil, "Controller": o.Controller == "", "Metrics": o.Metrics == nil,
+		"Pods": o.Pods == nil && o.Resources[schema.GroupResource{Resource: "nodes"}].builtIn != "",
 	} {
 		if missing {
 			return nil, fmt.Errorf("%w: no %s", ErrIncomplete, name)
@@ -84,7 +96,11 @@ func New(o Options) (*Gate, error) {
 	if o.Budget == 0 {
 		o.Budget = DefaultBudget
 	}
+	if len(o.Namespaces) == 0 {
+		o.Namespaces = []string{metav1.NamespaceAll}
+	}
 	g := &Gate{
+		pods: o.Pods, namespaces: o.Namespaces,
 		judge: o.Judge, own: o.Own, known: o.Resources, live: o.Live, access: o.Access,
 		controller: identity(o.Controller), limit: o.Budget, metrics: o.Metrics, log: o.Log,
 		inflight: newInflight(), events: newEventSender(o.Events, o.Resources, clock.RealClock{}, o.Log), now: time.Now,
@@ -127,8 +143,9 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 	b := newBudget(g.limit)
 	controller := g.controller.is(r.User)
 	var verdict cel.Verdict
-	if etcd, ok := g.disruptedEtcd(review, r); ok {
-		verdict, err = g.judgeAndReserve(ctx, b, etcd, r, res)
+	if disruptionOf(r) != "" {
+		reserves := g.reservations != nil && !review.isOnlyWarned && !controller
+		verdict, err = disruptionReview{Gate: g, budget: b, request: r, resource: res, reserves: reserves}.judgeAndReserve(ctx)
 	} else if err = g.complete(ctx, b, r, res); err == nil {
 		verdict = g.judged(ctx, b, r, controller)
 	}

@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -44,6 +49,7 @@ func memberPod(ordinal int, isReady, isDeleted bool) *corev1.Pod {
 	ready := map[bool]corev1.ConditionStatus{true: corev1.ConditionTrue, false: corev1.ConditionFalse}[isReady]
 	return &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}, ObjectMeta: ordersMeta(podName(ordinal), isDeleted),
+		Spec:   corev1.PodSpec{NodeName: memberNode(ordinal).Name},
 		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}},
 	}
 }
@@ -52,6 +58,31 @@ func memberPVC(ordinal int, isDeleted bool) *corev1.PersistentVolumeClaim {
 	return &corev1.PersistentVolumeClaim{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"},
 		ObjectMeta: ordersMeta("data-"+podName(ordinal), isDeleted), Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound},
+		Spec: corev1.PersistentVolumeClaimSpec{VolumeName: memberVolume(ordinal).Name},
+	}
+}
+
+// silentPod is the pod of a member whose kubelet has just been found silent.
+func silentPod(ordinal int) *corev1.Pod {
+	pod := memberPod(ordinal, false, false)
+	pod.Status.Conditions[0].LastTransitionTime = metav1.NewTime(noon)
+	return pod
+}
+
+func memberNode(ordinal int) *corev1.Node {
+	name := fmt.Sprint("node-", ordinal)
+	return &corev1.Node{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name)},
+	}
+}
+
+func memberVolume(ordinal int) *corev1.PersistentVolume {
+	name := fmt.Sprint("disk-", ordinal)
+	return &corev1.PersistentVolume{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolume"},
+		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name), Labels: map[string]string{v1alpha1.LabelMemberOf: "orders"}},
+		Spec:       corev1.PersistentVolumeSpec{ClaimRef: &corev1.ObjectReference{Namespace: "ns", Name: "data-" + podName(ordinal)}},
+		Status:     corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
 	}
 }
 
@@ -79,21 +110,29 @@ type liveThrough struct {
 	reader client.Reader
 }
 
-func (l liveThrough) Get(ctx context.Context, _, namespace, name string) (map[string]any, bool, error) {
-	etcd := &v1alpha1.Etcd{}
-	if err := l.reader.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, etcd); err != nil {
+func (l liveThrough) Get(ctx context.Context, resource, namespace, name string) (map[string]any, bool, error) {
+	typed := map[string]client.Object{"etcds": &v1alpha1.Etcd{}, nodeResource: &corev1.Node{}, volumeResource: &corev1.PersistentVolume{}}[resource]
+	if err := l.reader.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, typed); err != nil {
 		return nil, false, client.IgnoreNotFound(err)
 	}
-	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(etcd)
+	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(typed)
 	return object, true, err
 }
 
-func (l liveThrough) Select(ctx context.Context, resource, _, _ string) ([]any, error) {
+func (l liveThrough) PodsOnNode(ctx context.Context, node, namespace, selector string) ([]any, error) {
+	pods, err := l.Select(ctx, podResource, namespace, selector)
+	return slices.DeleteFunc(pods, func(pod any) bool {
+		name, _, _ := unstructured.NestedString(pod.(map[string]any), "spec", "nodeName")
+		return name != node
+	}), err
+}
+
+func (l liveThrough) Select(ctx context.Context, resource, namespace, _ string) ([]any, error) {
 	list, kind := client.ObjectList(&corev1.PodList{}), "Pod"
 	if resource == pvcResource {
 		list, kind = &corev1.PersistentVolumeClaimList{}, "PersistentVolumeClaim"
 	}
-	if err := l.reader.List(ctx, list); err != nil {
+	if err := l.reader.List(ctx, list, client.InNamespace(namespace)); err != nil {
 		return nil, err
 	}
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(list)
@@ -129,7 +168,7 @@ func componentOptions(t testing.TB) Options {
 
 func gateOver(t testing.TB, options Options, api client.Client, now time.Time) *Gate {
 	t.Helper()
-	options.Live, options.Reservations = liveThrough{reader: api}, api
+	options.Live, options.Pods, options.Reservations = liveThrough{reader: api}, liveThrough{reader: api}, api
 	g, err := New(options)
 	if err != nil {
 		t.Fatal(err)
@@ -143,17 +182,35 @@ func askToDelete(
 	ctx context.Context, t testing.TB, g *Gate, path string, object client.Object, isDryRun bool,
 ) *admissionv1.AdmissionResponse {
 	t.Helper()
-	resource := "pods"
-	if _, isPVC := object.(*corev1.PersistentVolumeClaim); isPVC {
-		resource = "persistentvolumeclaims"
+	return askToChange(ctx, t, g, path, object, nil, isDryRun)
+}
+
+// askToTaint sends the review of a new NoExecute taint.
+func askToTaint(ctx context.Context, t testing.TB, g *Gate, node *corev1.Node) *admissionv1.AdmissionResponse {
+	t.Helper()
+	tainted := node.DeepCopy()
+	tainted.Spec.Taints = []corev1.Taint{{Key: "example.com/repair", Effect: corev1.TaintEffectNoExecute}}
+	return askToChange(ctx, t, g, Path, node, tainted, false)
+}
+
+// askToChange sends the review of an update, or of a deletion if after is nil.
+func askToChange(
+	ctx context.Context, t testing.TB, g *Gate, path string, before, after client.Object, isDryRun bool,
+) *admissionv1.AdmissionResponse {
+	t.Helper()
+	resource, operation := strings.ToLower(reflect.TypeOf(before).Elem().Name())+"s", `"UPDATE"`
+	if after == nil {
+		operation = `"DELETE"`
 	}
-	old, err := json.Marshal(object)
-	if err != nil {
+	old, oldErr := json.Marshal(before)
+	changed, err := json.Marshal(after)
+	if err := errors.Join(oldErr, err); err != nil {
 		t.Fatal(err)
 	}
 	request := httptest.NewRequestWithContext(ctx, http.MethodPost, path, bytes.NewBufferString(reviewOf(fields{
-		"resource": fmt.Sprintf(`{"version":"v1","resource":%q}`, resource), "name": fmt.Sprintf("%q", object.GetName()),
-		"operation": `"DELETE"`, "object": "null", "oldObject": string(old), "dryRun": fmt.Sprint(isDryRun),
+		"resource": fmt.Sprintf(`{"version":"v1","resource":%q}`, resource), "name": fmt.Sprintf("%q", before.GetName()),
+		"namespace": fmt.Sprintf("%q", before.GetNamespace()),
+		"operation": operation, "object": string(changed), "oldObject": string(old), "dryRun": fmt.Sprint(isDryRun),
 	})))
 	request.Header.Set("Content-Type", "application/json")
 	recorder := httptest.NewRecorder()

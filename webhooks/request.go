@@ -55,7 +55,7 @@ func recognise(r *reviewRequest, known Resources) (resource, error) {
 		return res, refuse(unknownSubresource, "subresource %q of %s is refused because this Quorate version does not support it: use a version that does", r.SubResource, gr)
 	case !judged(r.Operation, r.SubResource):
 		return res, refuse(unknownOperation, "operation %q on %s is refused because this webhook does not handle that operation: remove it from the rules of the webhook configuration", r.Operation, slashed(gr.String(), r.SubResource))
-	case r.Namespace == "" && !res.isRule:
+	case r.Namespace == "" && !res.isClusterScoped:
 		return res, refuse(badObject, "a request for %s without a namespace is refused: the resource is namespaced", gr)
 	}
 	return res, nil

@@ -13,6 +13,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	clienttesting "k8s.io/client-go/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -42,7 +43,7 @@ func newOrders(t *testing.T, size int, hasPDB bool) *orders {
 	objects := []client.Object{etcd}
 	for i := range size {
 		etcd.Status.Members = append(etcd.Status.Members, healthyVoter(i))
-		objects = append(objects, memberPod(i, true, false), memberPVC(i, false))
+		objects = append(objects, memberPod(i, true, false), memberPVC(i, false), memberNode(i), memberVolume(i))
 	}
 	if hasPDB {
 		objects = append(objects, ordersPDB(size/2))
@@ -101,6 +102,13 @@ func (o *orders) pdb() *policyv1.PodDisruptionBudget {
 func (o *orders) replace(object client.Object) {
 	o.t.Helper()
 	if err := errors.Join(o.Delete(o.t.Context(), object), o.Client.Create(o.t.Context(), object)); err != nil {
+		o.t.Fatal(err)
+	}
+}
+
+func (o *orders) mustDelete(object client.Object) {
+	o.t.Helper()
+	if err := o.Delete(o.t.Context(), object); err != nil {
 		o.t.Fatal(err)
 	}
 }
@@ -174,6 +182,12 @@ func TestRequestsThatReserveNothing(t *testing.T) {
 	misnamed.SetUID(readyPod(1).GetUID())
 	bound := memberPod(0, false, false)
 	bound.Status.Phase = "Bound"
+	terminating := readyPod(0)
+	terminating.SetFinalizers([]string{"example.com/stopping"})
+	withUID := func(object client.Object, uid types.UID) client.Object {
+		object.SetUID(uid)
+		return object
+	}
 	for name, c := range map[string]struct {
 		size     int
 		path     string
@@ -181,20 +195,27 @@ func TestRequestsThatReserveNothing(t *testing.T) {
 		isDryRun bool
 		live     client.Object
 	}{
-		"a dry run":                        {size: 3, path: Path, object: readyPod(0), isDryRun: true},
-		"componentProtection is Warn":      {size: 3, path: WarnPath, object: readyPod(0)},
-		"a pod of two":                     {size: 2, path: Path, object: readyPod(0)},
-		"an unready pod":                   {size: 3, path: Path, object: memberPod(0, false, false), live: memberPod(0, false, false)},
-		"a forged UID":                     {size: 3, path: Path, object: unknown},
-		"the UID of another pod":           {size: 3, path: Path, object: misnamed},
-		"a forged state to avoid the rule": {size: 3, path: Path, object: memberPod(0, true, true)},
-		"a pod with the phase of a PVC":    {size: 3, path: Path, object: bound},
-		"a pod that is no longer ready":    {size: 3, path: Path, object: readyPod(0), live: memberPod(0, false, false)},
+		"a dry run":                         {size: 3, path: Path, object: readyPod(0), isDryRun: true},
+		"componentProtection is Warn":       {size: 3, path: WarnPath, object: readyPod(0)},
+		"a pod of two":                      {size: 2, path: Path, object: readyPod(0)},
+		"an unready pod":                    {size: 3, path: Path, object: memberPod(0, false, false), live: memberPod(0, false, false)},
+		"a forged UID":                      {size: 3, path: Path, object: unknown},
+		"the UID of another pod":            {size: 3, path: Path, object: misnamed},
+		"a forged state to avoid the rule":  {size: 3, path: Path, object: memberPod(0, true, true)},
+		"a pod with the phase of a PVC":     {size: 3, path: Path, object: bound},
+		"a Node with a forged UID":          {size: 3, path: Path, object: withUID(memberNode(0), "guessed")},
+		"a volume with a forged UID":        {size: 3, path: Path, object: withUID(memberVolume(0), "guessed")},
+		"a Node of two":                     {size: 2, path: Path, object: memberNode(0)},
+		"a dry run for a Node":              {size: 3, path: Path, object: memberNode(0), isDryRun: true},
+		"a pod that is already Terminating": {size: 3, path: Path, object: readyPod(0), live: terminating},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newOrders(t, c.size, true)
 			if c.live != nil {
 				o.replace(c.live)
+			}
+			if c.live == terminating {
+				o.mustDelete(terminating)
 			}
 			if got := o.refusal(c.path, c.object, c.isDryRun); got != "" {
 				t.Errorf("the deletion is refused: %s", got)
@@ -237,9 +258,9 @@ func TestDeletionThatCannotBeReservedIsRefused(t *testing.T) {
 	} {
 		o := newOrders(t, 3, true)
 		o.beforeLease = func(string) error { return failure }
-		want = "the deletion is refused because it could not be reserved: " + want + "; nothing was deleted, try again later, " +
+		want = "the request is refused because it could not be reserved: " + want + "; nothing was changed, try again later, " +
 			"or skip all checks of this object with: " +
-			"kubectl annotate -n ns pvc/data-orders-0 quorate.dev/skip-protection=true (not-reserved)"
+			"kubectl annotate -n ns persistentvolumeclaim/data-orders-0 quorate.dev/skip-protection=true (not-reserved)"
 		if got := o.refusal(Path, memberPVC(0, false), false); got != want {
 			t.Errorf("got the refusal %q, want %q", got, want)
 		}
@@ -260,7 +281,8 @@ func TestDeletionIsRefusedIfTheReservationsCannotBeRead(t *testing.T) {
 	g := gateOver(t, o.options, o, o.now)
 	g.reservations.Live = silentReservations{o}
 	const want = "could not check for other disruptions: no response from the API server within 3s; " +
-		"nothing was changed, try again (live-read)"
+		"nothing was changed, try again later, or skip all checks of this object with: " +
+		"kubectl annotate -n ns pod/orders-0 quorate.dev/skip-protection=true (live-read)"
 	if response := askToDelete(t.Context(), t, g, Path, readyPod(0), false); response.Allowed || response.Result.Message != want {
 		t.Errorf("got %+v, want the refusal %q", response, want)
 	}

@@ -25,8 +25,9 @@ type resource struct {
 	replicas []string
 	// builtIn is the name that rules have for a built-in resource.
 	builtIn string
-	// isRule is set for AdmissionRule, the only kind without a namespace.
-	isRule bool
+	// isRule is set for AdmissionRule.
+	isRule          bool
+	isClusterScoped bool
 }
 
 // Resources are the kinds that the gate judges.
@@ -55,7 +56,7 @@ func (known Resources) WithBuiltIns(c *cel.Catalogue) Resources {
 		for _, name := range r.AppliesTo() {
 			if b, ok := builtIns[name]; ok {
 				all[cel.ResolveResource(name, schema.GroupVersion{}).GroupResource()] = resource{
-					kind: b.Kind, scale: b.HasScale, replicas: []string{"spec", "replicas"}, builtIn: name,
+					kind: b.Kind, scale: b.HasScale, replicas: []string{"spec", "replicas"}, builtIn: name, isClusterScoped: b.ClusterScoped,
 				}
 			}
 		}
@@ -81,6 +82,7 @@ func definesRules(crd *apiextensionsv1.CustomResourceDefinition) bool {
 
 func versionOf(crd *apiextensionsv1.CustomResourceDefinition, v apiextensionsv1.CustomResourceDefinitionVersion) (resource, error) {
 	r := resource{kind: schema.GroupVersionKind{Group: crd.Spec.Group, Version: v.Name, Kind: crd.Spec.Names.Kind}, isRule: definesRules(crd)}
+	r.isClusterScoped = r.isRule
 	if v.Subresources == nil {
 		return r, nil
 	}
@@ -104,6 +106,8 @@ func (r resource) serves(subresource string) bool {
 		return r.status
 	case cel.Scale:
 		return r.scale
+	case cel.Resize:
+		return r.builtIn == podResource
 	}
 	return false
 }

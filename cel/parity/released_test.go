@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/rules"
@@ -21,7 +22,7 @@ const releasedRules = "testdata/190346d4"
 var rewrittenRules = []string{"member-needed", "only-good-copy"}
 
 func TestRewrittenRulesPassTheReleasedCases(t *testing.T) {
-	files := fstest.MapFS{"components/policy.yaml": {Data: []byte("crds: [../crd/*.yaml]")}}
+	files := fstest.MapFS{"components/policy.yaml": {Data: []byte("{crds: [../crd/*.yaml], shared: members.yaml}")}}
 	add := func(name string, from fs.FS, source string) {
 		data, err := fs.ReadFile(from, source)
 		if err != nil {
@@ -30,6 +31,7 @@ func TestRewrittenRulesPassTheReleasedCases(t *testing.T) {
 		files[name] = &fstest.MapFile{Data: data}
 	}
 	add("crd/etcds.yaml", os.DirFS("../../manifests/crd"), "quorate.dev_etcds.yaml")
+	add("components/members.yaml", rules.FS, "components/members.yaml")
 	for _, id := range rewrittenRules {
 		add("components/"+id+".yaml", rules.FS, "components/"+id+".yaml")
 		add("components/"+id+"_test.yaml", os.DirFS(releasedRules), id+"_test.yaml")
@@ -139,7 +141,7 @@ func (g *etcdGenerator) addMember(name string) (id string, isVoter bool) {
 }
 
 func (g *etcdGenerator) metadata(name string, isDeleted bool) fields {
-	metadata := fields{"name": name, "labels": fields{"app.kubernetes.io/instance": "orders"}}
+	metadata := fields{"name": name, "namespace": "shop", "labels": fields{"app.kubernetes.io/instance": "orders"}}
 	if isDeleted {
 		metadata["deletionTimestamp"] = later
 	}
@@ -254,6 +256,7 @@ func randomDeletion(random *rand.Rand) deletion {
 	}
 	target := g.ordinals[g.IntN(len(g.ordinals))]
 	request := &cel.Request{Operation: cel.Delete, Namespace: "shop", Live: fields{"etcd": g.etcd(), "pods": pods, "pvcs": pvcs}}
+	request.Now = time.Date(2030, 1, 3, 0, 0, 0, 0, time.UTC) // The status is old, as every status was to the released rules.
 	switch {
 	case target.pod != nil && g.chance(0.65):
 		request.Resource, request.OldObject = "v1/pods", target.pod

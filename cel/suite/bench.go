@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -109,6 +110,7 @@ func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
 	}
 	request.Authorizer = granted{grants: c.Allow, group: b.folder.Catalogue.Group, namespace: request.Namespace}
 	request.Reservations = c.Reservations
+	request.EtcdName, _, _ = unstructured.NestedString(request.OldObject, "metadata", "labels", "app.kubernetes.io/instance")
 	request.Live, err = b.live(c, request)
 	problems = append(problems, err)
 	return &trial{c: c, rule: rule, of: k, request: request}, errors.Join(problems...)

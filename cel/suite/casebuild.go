@@ -103,9 +103,9 @@ func checkCase(c *Case, ofPolicy bool) error {
 	if c.Name == "" {
 		problems = append(problems, c.source.errorf(c.At, "name: a case needs a name"))
 	}
-	if !ofPolicy && !slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
+	if !ofPolicy && !slices.Contains(cel.Subresources(), c.Subresource) {
 		problems = append(problems, c.source.errorf(c.source.at("subresource"),
-			"subresource: %q is unknown; must be status or scale", c.Subresource))
+			"subresource: %q is unknown; must be status, scale or resize", c.Subresource))
 	}
 	if !ofPolicy && c.AuditAnnotations != nil {
 		problems = append(problems, c.source.errorf(c.source.at("auditAnnotations"), "auditAnnotations: can be set only in the case of a policy"))

@@ -31,7 +31,7 @@ func TestCaseFileProblems(t *testing.T) {
 		"invalid in one layer":  {head + "- {name: a, new: {}, expect: {verdict: allow, vap: invalid}}\n", "f.yaml:3:22: expect: invalid is the verdict of the whole request, and cannot differ between layers"},
 		"a wrong also":          {head + "- {name: a, new: {}, expect: {verdict: allow, also: x}}\n", "f.yaml:3:47: expect.also: must be a list"},
 		"a wrong message":       {head + "- {name: a, new: {}, expect: {verdict: allow, message: 7}}\n", "f.yaml:3:47: expect.message: must be a string"},
-		"unknown subresource":   {head + "- {name: a, new: {}, subresource: logs, expect: allow}\n", `f.yaml:3:22: subresource: "logs" is unknown; must be status or scale`},
+		"unknown subresource":   {head + "- {name: a, new: {}, subresource: logs, expect: allow}\n", `f.yaml:3:22: subresource: "logs" is unknown; must be status, scale or resize`},
 		"unknown operation":     {head + "- {name: a, new: {}, operation: PATCH, expect: allow}\n", `f.yaml:3:22: operation: "PATCH" is unknown; must be CREATE, UPDATE or DELETE`},
 		"no object":             {head + "- {name: a, expect: allow}\n", "f.yaml:3:3: old: the case has no object"},
 		"old alone":             {head + "- {name: a, old: {}, expect: allow}\n", "f.yaml:3:3: operation: the case has only old; add new or patch, or set operation: DELETE"},

@@ -29,7 +29,7 @@ func (b *bench) predict(ctx context.Context, layer cel.Layer, t *trial) (LayerVe
 	case t.rule.Own != nil:
 		v.Verdict, reason = predictOwn(ctx, t)
 	case match != nil && v.Verdict.Outcome != Skip && layer != cel.LayerCRD && (layer != cel.LayerWebhook || t.of.builtIn != nil):
-		reason, err = whyNotSelected(ctx, match, t)
+		reason, err = whyNotSelected(ctx, match.For(t.request.Resource), t)
 	}
 	notes := usedExceptions(v.Verdict)
 	if reason != "" {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/types"
@@ -47,30 +48,70 @@ func engineExpression(r *cel.Rule, engine *cel.Engine, place *placer, observed f
 	}
 }
 
-// variableExpressions are the variables of a rule in an engine. Like the message itself, those that only
+func ruleOutcome(t *trial, v cel.Verdict) string { return string(outcomeOf(v, t.rule.ID)) }
+
+// variableExpressions are the rule's own variables in an engine. Like the message itself, those that only
 // the message reads are not measured.
-func variableExpressions(r *cel.Rule, engine *cel.Engine, place placers, observed func(*trial, cel.Verdict) string) (all []*expression) {
+func variableExpressions(r *cel.Rule, engine *cel.Engine, place placers) (all []*expression) {
 	for _, v := range r.DecidingVariables() {
-		i := slices.Index(r.Variables, v)
-		variablesWith := func(text string) []cel.Variable {
-			variables := slices.Clone(r.Variables)
-			variables[i].Expression = text
-			return variables
+		if i := slices.Index(r.Variables, v); i >= r.SharedCount() {
+			e := variableExpression(r, engine, i)
+			e.id, e.place = r.ID+" "+v.Reference(), place("variables", strconv.Itoa(i-r.SharedCount()), "expression")
+			all = append(all, e)
 		}
-		all = append(all, &expression{
-			id: r.ID + " " + v.Reference(), text: v.Expression, place: place("variables", strconv.Itoa(i), "expression"), isVariable: true,
-			watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
-				return watchRule(engine, r.ID, r.Expression, variablesWith(text)[i:], observer)
-			},
-			replace: func(text string) (func(context.Context, *trial) string, error) {
-				changed := *r
-				changed.Variables = variablesWith(text)
-				mutated, err := engine.WithRule(&changed)
-				return func(ctx context.Context, t *trial) string { return observed(t, mutated.Judge(ctx, t.request)) }, err
-			},
-		})
 	}
 	return all
+}
+
+// variableExpression is the variable at an index of a rule. The trials of a shared variable may be those of other rules.
+func variableExpression(first *cel.Rule, engine *cel.Engine, i int) *expression {
+	variablesWith := func(r *cel.Rule, text string) []cel.Variable {
+		variables := slices.Clone(r.Variables)
+		variables[i].Expression = text
+		return variables
+	}
+	return &expression{
+		text: first.Variables[i].Expression, isVariable: true,
+		watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
+			watchOf := onceForEach(func(r *cel.Rule) (func(context.Context, *trial) (bool, error), error) {
+				return watchRule(engine, r.ID, r.Expression, variablesWith(r, text)[i:], observer)
+			})
+			_, err := watchOf(first)
+			return func(ctx context.Context, t *trial) (bool, error) {
+				watch, err := watchOf(t.rule)
+				if err != nil {
+					return false, err
+				}
+				return watch(ctx, t)
+			}, err
+		},
+		replace: func(text string) (func(context.Context, *trial) string, error) {
+			engineOf := onceForEach(func(r *cel.Rule) (*cel.Engine, error) {
+				changed := *r
+				changed.Variables = variablesWith(r, text)
+				return engine.WithRule(&changed)
+			})
+			_, err := engineOf(first)
+			return func(ctx context.Context, t *trial) string {
+				mutated, err := engineOf(t.rule)
+				if err != nil {
+					return string(cel.RuleError)
+				}
+				return ruleOutcome(t, mutated.Judge(ctx, t.request))
+			}, err
+		},
+	}
+}
+
+// onceForEach keeps what was compiled for a rule. The result serves one goroutine.
+func onceForEach[T any](compile func(*cel.Rule) (T, error)) func(*cel.Rule) (T, error) {
+	results := map[*cel.Rule]func() (T, error){}
+	return func(r *cel.Rule) (T, error) {
+		if results[r] == nil {
+			results[r] = sync.OnceValues(func() (T, error) { return compile(r) })
+		}
+		return results[r]()
+	}
 }
 
 // watchRule returns a function that evaluates an expression wherever a request leads to the rule. The variables replace those of the

@@ -85,7 +85,7 @@ func TestPositionsInRuleFiles(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			place := placersOf(files, rule)("expression")
+			place := placersOf(files, rule.File)("expression")
 			var got []string
 			for _, leaf := range conditions(tree) {
 				got = append(got, place.position(tree.position(leaf.start)).String())

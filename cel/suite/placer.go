@@ -6,7 +6,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
@@ -22,15 +21,15 @@ type placer struct {
 // placers returns the placer of the expression at a path in a rule, such as variables, 0, expression.
 type placers func(path ...string) *placer
 
-func placersOf(fsys fs.FS, r *cel.Rule) placers {
-	data, _ := fs.ReadFile(fsys, r.File) // without the file, positions are its first line
+func placersOf(fsys fs.FS, file string) placers {
+	data, _ := fs.ReadFile(fsys, file) // without the file, positions are its first line
 	root := yamlfile.First(data)
 	return func(path ...string) *placer {
 		node := root
 		for _, step := range path {
 			_, node = child(node, step)
 		}
-		return newPlacerAt(fsys, r.File, node)
+		return newPlacerAt(fsys, file, node)
 	}
 }
 

@@ -23,6 +23,8 @@ type Policy struct {
 	Equivalent []Equivalent `json:"equivalent"`
 	// Match limits the requests that generated policies apply to.
 	Match *cel.Match `json:"match,omitempty"`
+	// Shared names the file with the variables that several rules read.
+	Shared string `json:"shared,omitempty"`
 }
 
 // Equivalent is a mutant that a person has proved to change nothing.

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"path"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // Options say what a run does besides judging the cases.
@@ -50,6 +53,8 @@ type runner struct {
 
 	folder *Folder
 	bench  *bench
+	// sharing has the cases of the rules that read shared variables.
+	sharing []*trial
 }
 
 func (r *runner) run(ctx context.Context) error {
@@ -75,9 +80,12 @@ func (r *runner) run(ctx context.Context) error {
 		r.checkEquivalents()
 	}
 	for _, rule := range r.folder.Catalogue.Rules {
-		if err := r.runRule(ctx, r.bench, rule, placersOf(r.fsys, rule)); err != nil {
+		if err := r.runRule(ctx, r.bench, rule, placersOf(r.fsys, rule.File)); err != nil {
 			return err
 		}
+	}
+	if err := r.measureShared(ctx); err != nil {
+		return err
 	}
 	for _, own := range r.folder.own {
 		if err := r.runOwnRule(ctx, own); err != nil {
@@ -138,8 +146,7 @@ func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place pl
 		r.problems(rule.File, err)
 		return nil
 	}
-	observed := func(_ *trial, v cel.Verdict) string { return string(outcomeOf(v, rule.ID)) }
-	w, err := newWatcher(engineExpression(rule, b.whole, place("expression"), observed))
+	w, err := newWatcher(engineExpression(rule, b.whole, place("expression"), ruleOutcome))
 	if err != nil {
 		r.problems(rule.File, fmt.Errorf("rule %s: %w", rule.ID, err))
 		return nil
@@ -172,7 +179,31 @@ func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place pl
 		return err
 	}
 	trials = slices.DeleteFunc(trials, func(t *trial) bool { return t.exempt() || t.isExcepted() })
-	return r.measureEach(ctx, variableExpressions(rule, b.whole, place, observed), trials)
+	if rule.Shared != nil {
+		r.sharing = append(r.sharing, trials...)
+	}
+	return r.measureEach(ctx, variableExpressions(rule, b.whole, place), trials)
+}
+
+// measureShared lets the cases of all rules cover the shared variables together.
+func (r *runner) measureShared(ctx context.Context) error {
+	shared := r.folder.Catalogue.Shared
+	if shared == nil {
+		return nil
+	}
+	place := placersOf(r.fsys, shared.File)
+	for i, v := range shared.Variables {
+		trials := slices.DeleteFunc(slices.Clone(r.sharing), func(t *trial) bool { return !slices.Contains(t.rule.DecidingVariables(), v) })
+		if len(trials) == 0 {
+			continue
+		}
+		e := variableExpression(trials[0].rule, r.bench.whole, i)
+		e.id, e.place = yamlfile.Stem(path.Base(shared.File))+" "+v.Reference(), place("variables", strconv.Itoa(i), "expression")
+		if err := r.measurePlain(ctx, e, trials); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // filesOf gives the rule's case files that were asked for. A rule that has none

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validation/path"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/dynamic"
@@ -77,10 +78,20 @@ func (l *Live) List(ctx context.Context, resource, namespace string) ([]any, err
 
 // Select is List for the objects that match a label selector.
 func (l *Live) Select(ctx context.Context, resource, namespace, selector string) ([]any, error) {
+	return l.list(ctx, resource, namespace, metav1.ListOptions{LabelSelector: selector})
+}
+
+// PodsOnNode is Select for the pods of one node. An empty namespace stands for all.
+func (l *Live) PodsOnNode(ctx context.Context, node, namespace, selector string) ([]any, error) {
+	onNode := fields.OneTermEqualSelector("spec.nodeName", node).String()
+	return l.list(ctx, "v1/pods", namespace, metav1.ListOptions{LabelSelector: selector, FieldSelector: onNode})
+}
+
+func (l *Live) list(ctx context.Context, resource, namespace string, options metav1.ListOptions) ([]any, error) {
 	ctx, release := held(ctx)
 	defer release()
 	items := []any{}
-	options := metav1.ListOptions{Limit: pageSize, LabelSelector: selector}
+	options.Limit = pageSize
 	for {
 		page, err := l.page(ctx, resource, namespace, options)
 		if err != nil {
@@ -97,7 +108,7 @@ func (l *Live) Select(ctx context.Context, resource, namespace, selector string)
 		switch {
 		case options.Continue == "" && len(items) <= maxItems:
 			return items, nil
-		case selector != "": // A selector is for the few objects of one Etcd, and their labels can be forged.
+		case options.LabelSelector != "": // A selector is for the few objects of one Etcd, and their labels can be forged.
 			return nil, fmt.Errorf("list %s in %s: %w: more than %d", resource, namespace, ErrTooMany, pageSize)
 		case len(items) >= maxItems:
 			return nil, fmt.Errorf("list %s in %s: %w: more than %d", resource, namespace, ErrTooMany, maxItems)

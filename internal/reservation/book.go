@@ -38,6 +38,9 @@ type Book struct {
 	LeaseFailedAt sync.Map
 }
 
+// MemberSelector selects the objects of all Etcds.
+const MemberSelector = "app.kubernetes.io/name=etcd,app.kubernetes.io/managed-by=quorate," + InstanceLabel
+
 // labelsOf returns the labels of an Etcd's objects.
 func labelsOf(etcd string) map[string]string {
 	return map[string]string{"app.kubernetes.io/name": "etcd", "app.kubernetes.io/managed-by": "quorate", InstanceLabel: etcd}
@@ -67,19 +70,19 @@ func (b *Book) Read(ctx context.Context, etcd types.NamespacedName) (*Record, er
 }
 
 // Check returns ErrTooManyUnused if Reserve would. It is for a dry run.
-func (r *Record) Check(wanted Entry, present Present, now time.Time) error {
+func (r *Record) Check(wanted []Entry, present Present, now time.Time) error {
 	_, _, err := r.with(wanted, present, now)
 	return err
 }
 
-// Reserve adds a reservation to a Record, or returns ErrConflict. The Record cannot be used afterwards.
+// Reserve adds the reservations of one request to a Record, or returns ErrConflict. The Record cannot be used afterwards.
 //
 // The PDB is written first, because evictions compete only there. In the other order, two deletions could
 // refuse each other for their entries in the Lease, after both have lost to an eviction. That is safe
 // too, so the Lease does come first while its updates fail: only the Lease bounds how long the PDB is held.
 // No entry is ever taken back, because a repeated request may rely on it.
-func (b *Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wanted Entry, present Present, now time.Time) error {
-	entry, entries, err := r.with(wanted, present, now)
+func (b *Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wanted []Entry, present Present, now time.Time) error {
+	reserved, entries, err := r.with(wanted, present, now)
 	if err != nil {
 		return err
 	}
@@ -94,16 +97,22 @@ func (b *Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wante
 		if err := b.writeLease(ctx, key, r, entries, now); err != nil {
 			return err
 		}
-		return b.writePDB(ctx, r, entry)
+		return b.writePDB(ctx, r, reserved)
 	}
-	if err := b.writePDB(ctx, r, entry); err != nil {
+	if err := b.writePDB(ctx, r, reserved); err != nil {
 		return err
 	}
 	return b.writeLease(ctx, key, r, entries, now)
 }
 
-func (b *Book) writePDB(ctx context.Context, r *Record, entry Entry) error {
-	if r.pdb == nil || entry.Member == "" || !addToPDB(&r.pdb.Status, entry) {
+func (b *Book) writePDB(ctx context.Context, r *Record, reserved []Entry) error {
+	hasChanged := false
+	for _, entry := range reserved {
+		if r.pdb != nil && entry.Member != "" && addToPDB(&r.pdb.Status, entry) {
+			hasChanged = true
+		}
+	}
+	if !hasChanged {
 		return nil
 	}
 	action := "update the status of PodDisruptionBudget " + r.pdb.Name

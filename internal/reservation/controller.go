@@ -60,7 +60,7 @@ func (b *Book) ReserveStop(ctx context.Context, stop Stop, now time.Time) (obsta
 	if obstacle := stop.obstacle(pods.Items, pvcs.Items, record.Open(present, now), now); obstacle != "" {
 		return obstacle, nil
 	}
-	return "", b.Reserve(ctx, stop.Etcd, record, wanted, present, now)
+	return "", b.Reserve(ctx, stop.Etcd, record, []Entry{wanted}, present, now)
 }
 
 // obstacle repeats the controller's decision without the members that were disrupted since the member list was read, or may be.
@@ -116,4 +116,18 @@ func (s Stop) isServing(pod *corev1.Pod, now time.Time) bool {
 		return c.Name == "etcd" && c.State.Running != nil && (mayBeNew || !isWithin(startingFor, c.State.Running.StartedAt.Time, now))
 	})
 	return pod.DeletionTimestamp.IsZero() && (conditions.IsPodReady(pod) || runsEtcd)
+}
+
+// ReserveEvictions makes one attempt to reserve pods that Kubernetes is going to evict, whatever the quorum can spare.
+// The caller repeats it for as long as that is so.
+func (b *Book) ReserveEvictions(ctx context.Context, etcd metav1.Object, pods []*corev1.Pod, present Present, now time.Time) error {
+	record, err := b.Read(ctx, types.NamespacedName{Namespace: etcd.GetNamespace(), Name: etcd.GetName()})
+	if err != nil {
+		return err
+	}
+	var wanted []Entry
+	for _, pod := range pods {
+		wanted = append(wanted, Entry{Member: pod.Name, Action: AwaitEviction, UID: pod.UID})
+	}
+	return b.Reserve(ctx, etcd, record, wanted, present, now)
 }

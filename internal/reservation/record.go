@@ -47,12 +47,20 @@ const (
 // Action is what a reservation is for.
 type Action string
 
-// The webhook reserves deletions, and the controller restarts and removals.
+// The webhook reserves what it admits.
 const (
-	DeletePod Action = "DeletePod"
-	DeletePVC Action = "DeletePVC"
-	Restart   Action = "Restart"
-	Remove    Action = "Remove"
+	DeletePod    Action = "DeletePod"
+	DeletePVC    Action = "DeletePVC"
+	DeleteVolume Action = "DeleteVolume"
+	DeleteNode   Action = "DeleteNode"
+	TaintNode    Action = "TaintNode"
+)
+
+// The controller reserves its own disruptions, and a pod whose toleration of a taint is running out.
+const (
+	Restart       Action = "Restart"
+	Remove        Action = "Remove"
+	AwaitEviction Action = "AwaitEviction"
 )
 
 // Entry is one reservation in the Lease.
@@ -60,12 +68,16 @@ type Entry struct {
 	// Member is the name of the member's pod. It is empty for a member of another side of a shared cluster.
 	Member string `json:"member,omitempty"`
 	Action Action `json:"action"`
-	// UID is that of the PVC for DeletePVC, and otherwise that of the pod.
+	// UID is that of the PVC for DeletePVC and DeleteVolume, and otherwise that of the pod.
 	UID types.UID `json:"uid"`
 	At  time.Time `json:"at"`
 }
 
-func (e Entry) isDeletion() bool { return e.Action == DeletePod || e.Action == DeletePVC }
+func (e Entry) isDeletion() bool {
+	return !slices.Contains([]Action{Restart, Remove, AwaitEviction}, e.Action)
+}
+
+func (e Entry) isForVolume() bool { return e.Action == DeletePVC || e.Action == DeleteVolume }
 
 func (e Entry) describe() string {
 	what := "A disruption of pod " + e.Member // An eviction, unless a webhook died before it wrote the Lease.
@@ -74,6 +86,14 @@ func (e Entry) describe() string {
 		what = "The deletion of pod " + e.Member
 	case DeletePVC:
 		what = "The deletion of PVC data-" + e.Member
+	case DeleteVolume:
+		what = "The deletion of the PersistentVolume of " + e.Member
+	case DeleteNode:
+		what = "The deletion of the Node of " + e.Member
+	case TaintNode:
+		what = "A taint of the Node of " + e.Member
+	case AwaitEviction:
+		return fmt.Sprintf("Pod %s will be evicted when its toleration of a taint ends.", e.Member)
 	case Restart:
 		what = "The restart of pod " + e.Member
 	case Remove:
@@ -125,7 +145,7 @@ func (r *Record) Open(present Present, now time.Time) (open []cel.Reservation) {
 		switch i := slices.IndexFunc(r.entries, func(e Entry) bool { return e.Member == member && e.At.Equal(at) }); {
 		case i < 0:
 			add(Entry{Member: member, At: at})
-		case r.entries[i].Action == DeletePVC: // The entry may also stand for an eviction in the same second.
+		case r.entries[i].isForVolume(): // The entry may also stand for an eviction in the same second.
 			add(r.entries[i])
 		}
 		// Otherwise the Lease has decided. Kubernetes keeps the entry if a new pod took the name before it saw the old one go.
@@ -136,24 +156,32 @@ func (r *Record) Open(present Present, now time.Time) (open []cel.Reservation) {
 // ErrTooManyUnused refuses a deletion because the reservations of earlier ones were not used.
 var ErrTooManyUnused = errors.New("several recent deletions were admitted but did not happen")
 
-// with returns the reservation for a request, and the entries that the Lease then has. A recent one for the same object serves again.
-func (r *Record) with(wanted Entry, present Present, now time.Time) (Entry, []Entry, error) {
-	for _, e := range r.entries {
-		if e.UID == wanted.UID && e.Action == wanted.Action && isWithin(renewAfter, e.At, now) {
-			return e, r.entries, nil
+// with returns the reservations for a request, and the entries that the Lease then has. A recent one for the same object serves again.
+func (r *Record) with(wanted []Entry, present Present, now time.Time) (reserved, entries []Entry, _ error) {
+	var added []Entry
+	for _, w := range wanted {
+		isRecent := func(e Entry) bool { return e.UID == w.UID && e.Action == w.Action && isWithin(renewAfter, e.At, now) }
+		if i := slices.IndexFunc(r.entries, isRecent); i >= 0 {
+			w = r.entries[i]
+		} else {
+			w.At = now.UTC().Truncate(time.Second) // The PDB has whole seconds.
+			added = append(added, w)
 		}
+		reserved = append(reserved, w)
 	}
-	wanted.At = now.UTC().Truncate(time.Second) // The PDB has whole seconds.
+	if len(added) == 0 {
+		return reserved, r.entries, nil
+	}
 	isUnused := func(e Entry) bool { return e.isDeletion() && present[e.UID] && isWithin(unusedWindow, e.At, now) }
-	entries := slices.DeleteFunc(slices.Clone(r.entries), func(e Entry) bool { return !isWithin(Lifetime, e.At, now) && !isUnused(e) })
-	entries = append(entries, wanted)
+	entries = slices.DeleteFunc(slices.Clone(r.entries), func(e Entry) bool { return !isWithin(Lifetime, e.At, now) && !isUnused(e) })
+	entries = append(entries, added...)
 	unused := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !isUnused(e) })
 	slices.SortFunc(unused, func(a, b Entry) int { return a.At.Compare(b.At) })
-	if wanted.isDeletion() && heldBy(unused) > maxUnused {
+	if added[0].isDeletion() && heldBy(unused) > maxUnused {
 		next := unused[0].At.Add(unusedWindow)
-		return wanted, nil, fmt.Errorf("%w, so none is reserved before %s", ErrTooManyUnused, next.Format(time.RFC3339))
+		return nil, nil, fmt.Errorf("%w, so none is reserved before %s", ErrTooManyUnused, next.Format(time.RFC3339))
 	}
-	return wanted, entries, nil
+	return reserved, entries, nil
 }
 
 // heldBy returns for how long at least one of the entries holds the Etcd. They are in the order of their times.

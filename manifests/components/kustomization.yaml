@@ -6,6 +6,7 @@ kind: Kustomization
 resources:
 - quorate-configmaps-for-users.yaml
 - quorate-persistentvolumeclaims-for-users.yaml
+- quorate-persistentvolumes-for-users.yaml
 - quorate-poddisruptionbudgets-for-users.yaml
 - quorate-pods-for-users.yaml
 - quorate-services-for-users.yaml

@@ -8,7 +8,7 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConditions:
-  - expression: '!request.userInfo.username.matches(''^system:(apiserver|kube-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:((statefulset|namespace|node|device-taint-eviction|pvc-protection|expand|service|disruption)-controller|(generic|pod)-garbage-collector))$'')'
+  - expression: '!request.userInfo.username.matches(''^system:(apiserver|(kube|cloud)-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:((statefulset|namespace|node|device-taint-eviction|pvc?-protection|expand|service|disruption)-controller|(generic|pod)-garbage-collector|persistent-volume-binder|kube-scheduler|cloud-controller-manager))$'')'
     name: not-kubernetes-itself
   - expression: '![object, oldObject].exists(o, o != null && o.metadata.?annotations[?''quorate.dev/skip-protection''].orValue('''')
       == ''true'')'
@@ -57,6 +57,21 @@ spec:
       of an Etcd''s StatefulSet is refused: Kubernetes would stop members or delete
       their PVCs without a quorum check. Change spec.replicas of the Etcd instead.
       (statefulset-spec)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'UPDATE' || (
+      object.spec.?template == oldObject.spec.?template
+      )
+    message: 'Changing the pod template of an Etcd''s StatefulSet is refused: all
+      members would restart without the Etcd''s admission rules. Change spec.pod of
+      the Etcd instead. To restart the members, change one of spec.pod.annotations.
+      (statefulset-template)'
+    messageExpression: |-
+      'Changing the pod template of an Etcd\'s StatefulSet is refused: all members would restart without the Etcd\'s admission rules.'
+      + ' Change spec.pod of the Etcd instead. To restart the members one at a time, run: kubectl patch -n %s etcd/%s --type=merge'.format([
+        oldObject.metadata.namespace, oldObject.metadata.name])
+      + ' -p \'{"spec":{"pod":{"annotations":{"kubectl.kubernetes.io/restartedAt":"%s"}}}}\' (statefulset-template)'.format([
+        object.spec.template.?metadata.?annotations[?'kubectl.kubernetes.io/restartedAt'].orValue('now').find('[-+:0-9A-Za-z]*')])
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (

@@ -74,6 +74,7 @@ rules:
   - quorate-talosoperations-status-for-users
   - quorate-configmaps-for-users
   - quorate-persistentvolumeclaims-for-users
+  - quorate-persistentvolumes-for-users
   - quorate-poddisruptionbudgets-for-users
   - quorate-pods-for-users
   - quorate-services-for-users

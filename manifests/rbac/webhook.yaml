@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 rules:
-# Check whether an Etcd can spare a pod or a PVC.
+# Check whether an Etcd can spare a pod or a PVC, and find the members on a Node.
 - apiGroups: [""]
   resources: [pods, persistentvolumeclaims]
   verbs: [list]
@@ -42,6 +42,10 @@ rules:
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get, list, watch]
+# Check that a review is about a real Node or volume before anything is reserved for it.
+- apiGroups: [""]
+  resources: [nodes, persistentvolumes]
+  verbs: [get]
 # Warn of a StorageClass that does not exist.
 - apiGroups: [storage.k8s.io]
   resources: [storageclasses]

@@ -1,7 +1,7 @@
 # Written from manifests/chart/templates/webhook/configuration.yaml by manifests/render.sh: change it there.
 ---
 # The webhooks fail closed, but match only Quorate's own kinds and the objects that belong
-# to an Etcd. Other objects are not affected. Deleting this object disables the webhooks.
+# to an Etcd. The one for Nodes fails open. Other objects are not affected. Deleting this object disables the webhooks.
 #
 # DELETE is matched only where a rule checks deletions, so that an unavailable webhook does
 # not block the deletion of a namespace.
@@ -70,9 +70,9 @@ webhooks:
     scope: Cluster
     operations: [CREATE, UPDATE]
     resources: [admissionrules]
-# These two webhooks protect the objects that belong to an Etcd. They match no request until
-# the manager adds rules, objectSelector and matchConditions, which it does once no older
-# manager is serving.
+# These webhooks protect the objects that belong to an Etcd, and the Nodes of its members. They
+# match no request until the manager adds rules, objectSelector and matchConditions, which it does
+# once no older manager is serving.
 - name: components.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: Fail
@@ -88,6 +88,30 @@ webhooks:
 - name: scale.components.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate
+      port: 443
+- name: volumes.components.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate
+      port: 443
+- name: nodes.components.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Ignore
   matchPolicy: Equivalent
   sideEffects: NoneOnDryRun
   timeoutSeconds: 5

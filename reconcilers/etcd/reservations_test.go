@@ -39,7 +39,7 @@ func (l *life) admitDeletion(ordinal int, action reservation.Action) {
 		wanted.UID = l.claim(ordinal).UID
 	}
 	book, record, present := l.record()
-	if err := book.Reserve(l.t.Context(), l.etcd(), record, wanted, present, l.clock.Now()); err != nil {
+	if err := book.Reserve(l.t.Context(), l.etcd(), record, []reservation.Entry{wanted}, present, l.clock.Now()); err != nil {
 		l.t.Fatal(err)
 	}
 }

@@ -30,8 +30,8 @@ x-pods:
     <<: *down
     containerStatuses: [{name: etcd, state: &running {running: {}}}, &guard {name: guard, state: *running}]
 x-pvcs:
-- &c0 {metadata: {name: data-orders-0}}
-- &c1 {metadata: {name: data-orders-1}}
+- &c0 {metadata: {name: data-orders-0}, spec: {volumeName: disk-0}}
+- &c1 {metadata: {name: data-orders-1}, spec: {volumeName: disk-1}}
 - &c2 {metadata: {name: data-orders-2}}
 - &terminating0 {metadata: {name: data-orders-0, deletionTimestamp: &now '2030-01-02T15:04:05Z'}}
 - &terminating2 {metadata: {name: data-orders-2, deletionTimestamp: *now}}
@@ -40,15 +40,25 @@ x-pvc: &pvc
   old: {metadata: {name: data-orders-0}, status: {phase: Bound, conditions: null}}
   message: >-
     Deleting PVC data-orders-0 is refused: Etcd orders could lose data, because its other voters do not form a quorum without this member. You can replace one PVC at a time in a Ready Etcd with three or more members. To delete all data, delete the Etcd first. (member-needed)
+x-volume: &volume
+  resource: v1/persistentvolumes
+  old: {metadata: {name: disk-0}, status: {phase: Bound, conditions: null}}
+  messageContains: 'Deleting PersistentVolume disk-0 is refused: Etcd default/orders could lose data'
+x-silent: &silent
+  now: *now
+  old: {status: &silent-kubelet {conditions: [{type: Ready, status: 'False', lastTransitionTime: '2030-01-02T15:00:00Z'}]}}
+  messageContains: >-
+    to 0. The pod is not ready, but the manager has just seen its member healthy.
+    To go ahead anyway, first run "kubectl annotate -n default pod/orders-0 quorate.dev/skip-protection=true". (member-needed)
 x-last-copy: &last-copy
   expect: deny
   message: >-
     Deleting pod orders-0 is refused: its Terminating PVC would be deleted with it, and Etcd orders still needs that data. See the status of the Etcd for the next step. (member-needed)
 defaults:
   operation: DELETE
-  old: {metadata: {name: orders-0, labels: {app.kubernetes.io/instance: orders}}, status: *up}
+  old: {metadata: {name: orders-0}, status: *up}
   live:
-    etcd: {spec: {replicas: 3}, status: {clusterID: c1, members: [*m0, *m1, *m2]}}
+    etcd: {metadata: {name: orders}, spec: {replicas: 3}, status: {clusterID: c1, members: [*m0, *m1, *m2]}}
     pods: [*p0, *p1, *p2]
     pvcs: [*c0, *c1, *c2]
   message: >-
@@ -87,7 +97,7 @@ cases:
   old: {status: *connecting}
   live: {etcd: {status: {members: null}}}
   expect: allow
-- name: a pod that a user's sidecar keeps unready
+- name: a pod that a user's sidecar keeps unready, with an old status
   old: {status: {<<: *down, containerStatuses: [{name: guard, ready: true}, {name: proxy, ready: false}]}}
   live: {pods: [*p1, *down2]}
   expect: allow
@@ -228,3 +238,57 @@ cases:
   old: {metadata: {name: data-orders-0}, status: {phase: Pending, conditions: null}}
   live: {pods: []}
   expect: allow
+- {<<: *pvc, name: a Terminating PVC, old: {metadata: {name: data-orders-0, deletionTimestamp: *now}, status: {phase: Bound, conditions: null}}, live: {pods: []}, expect: allow}
+- {name: another member has no PVC, live: {pvcs: [*c0, *c1]}, expect: deny}
+
+# Volumes.
+- {<<: *volume, name: one volume of three, expect: allow}
+- {<<: *volume, name: a volume while another pod is down, live: {pods: [*p0, *p1, *down2]}, expect: deny}
+- {<<: *volume, name: the second volume, live: {etcd: {status: {members: [*m0, *m1, {<<: *m2, volumeDeleted: true}]}}}, expect: deny}
+- {<<: *volume, name: a volume that no PVC uses, old: {metadata: {name: disk-9}, status: {phase: Bound, conditions: null}}, live: {pods: []}, expect: allow}
+- name: a pod while another PVC is Lost
+  live: {pvcs: [*c0, *c1, {metadata: {name: data-orders-2}, status: &lost {phase: Lost}}]}
+  expect: deny
+- <<: *pvc
+  name: a Lost PVC that the quorum needs
+  old: {metadata: {name: data-orders-0}, status: {phase: Lost, conditions: null}}
+  live: {pods: [*p0, *p1, *down2]}
+  expect: deny
+- name: the only member's pod, whose volume is Terminating
+  old: {status: {phase: Running}}
+  live: {etcd: &alone {spec: {replicas: 1}, status: {members: [{<<: *m0, volumeDeleted: true}]}}}
+  expect: deny
+  messageContains: its PersistentVolume was deleted and could not be mounted again
+- {name: a Pending pod whose volume is gone, old: {status: {<<: *down, phase: Pending}}, live: {etcd: *alone}, expect: allow}
+- {name: a running pod whose volume stays, old: {status: {phase: Running}}, live: {etcd: {spec: {replicas: 1}, status: {members: [*m0]}}}, expect: allow}
+- name: a Terminating pod with a Terminating PVC
+  old: {metadata: {deletionTimestamp: *now}}
+  live: {pods: [], pvcs: [*terminating0]}
+  expect: allow
+
+# Pods whose kubelets are silent.
+- <<: *silent
+  name: a healthy member beside another that is unready
+  live: {etcd: {status: {membersCheckedAt: '2030-01-02T15:03:06Z'}}, pods: &other-silent [*p1, *down2]}
+  expect: deny
+- {<<: *silent, name: a healthy member that the others can spare, live: {etcd: {status: {membersCheckedAt: *now}}}, expect: allow}
+- {<<: *silent, name: a minute after the check, live: {etcd: {status: {membersCheckedAt: '2030-01-02T15:03:05Z'}}, pods: *other-silent}, expect: allow}
+- {<<: *silent, name: a check by a wrong clock, live: {etcd: {status: {membersCheckedAt: '2030-01-02T15:05:05Z'}}, pods: *other-silent}, expect: allow}
+- <<: *silent
+  name: the manager has checked, and the member is down
+  live: {etcd: {status: {membersCheckedAt: *now, members: [*sick0, *m1, *m2]}}, pods: *other-silent}
+  expect: allow
+- {<<: *silent, name: before the manager could check, now: '2030-01-02T15:00:19Z', live: {pods: *other-silent}, expect: deny}
+- {<<: *silent, name: no manager has checked, now: '2030-01-02T15:00:20Z', live: {pods: *other-silent}, expect: allow}
+- <<: *silent
+  name: only another condition has just changed
+  old: {status: {conditions: [{type: PodScheduled, status: 'True', lastTransitionTime: *now}]}}
+  live: {pods: *other-silent}
+  expect: allow
+- {<<: *silent, name: a transition by a wrong clock, now: '2030-01-02T14:59:00Z', live: {pods: *other-silent}, expect: allow}
+- {<<: *volume, name: the only member's volume, live: {etcd: {spec: {replicas: 1}, status: {members: [*m0]}}}, expect: deny}
+- {<<: *pvc, name: a PVC beside a new member, live: {pods: [*p0, *p1, *p2, {metadata: {name: orders-3}, status: *down}]}, expect: allow}
+- name: only a dead member has a log
+  <<: *no-quorum
+  live: {etcd: {status: {<<: *two-dead, disks: [*dead0, {name: orders-1, state: Log}]}}, pods: [*p0, *witness2]}
+  expect: deny

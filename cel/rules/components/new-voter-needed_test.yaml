@@ -29,9 +29,10 @@ x-new-pvc: &new-pvc
   old: {metadata: {name: data-orders-3}, status: {phase: Bound, conditions: null}}
 defaults:
   operation: DELETE
-  old: {metadata: {name: orders-0, labels: {app.kubernetes.io/instance: orders}}, status: *up}
+  old: {metadata: {name: orders-0}, status: *up}
   live:
     etcd:
+      metadata: {name: orders}
       spec: {replicas: 5}
       status:
         clusterID: c1

@@ -21,9 +21,10 @@ x-pvc: &pvc
     To keep the data of orders-1, run "kubectl annotate --overwrite -n default etcd/orders quorate.dev/trust-member=a1@1893596645". (only-good-copy)
 defaults:
   operation: DELETE
-  old: {metadata: {name: orders-0, labels: {app.kubernetes.io/instance: orders}}, status: *up}
+  old: {metadata: {name: orders-0}, status: *up}
   live:
     etcd:
+      metadata: {name: orders}
       spec: {replicas: 3}
       status:
         clusterID: c1
@@ -92,3 +93,11 @@ cases:
 - {<<: *pvc, name: a PVC, expect: deny}
 - {<<: *pvc, name: the PVC of a member that is down, live: {etcd: {status: {members: [{<<: *m0, healthy: false}, *m1, *m2]}}}, expect: deny}
 - {<<: *pvc, name: a PVC without a volume, old: {metadata: {name: data-orders-0}, status: {phase: Pending, conditions: null}}, expect: allow}
+- name: a volume
+  resource: v1/persistentvolumes
+  old: {metadata: {name: disk-0}, status: {phase: Bound, conditions: null}}
+  live: {pvcs: [{<<: *c0, spec: {volumeName: disk-0}}, *c1, *c2]}
+  expect: deny
+  messageContains: Deleting PersistentVolume disk-0 is refused
+- {<<: *pvc, name: a Lost PVC, old: {metadata: {name: data-orders-0}, status: {phase: Lost, conditions: null}}, expect: deny}
+- {name: a healthy member with a silent kubelet, now: *now, old: {status: *down}, live: {etcd: {status: {membersCheckedAt: *now}}}, expect: deny}

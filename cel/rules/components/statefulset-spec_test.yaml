@@ -9,6 +9,4 @@ cases:
 - {name: other ordinals, patch: {spec: {ordinals: {start: 1}}}, expect: deny}
 - {name: rolling updates, patch: {spec: {updateStrategy: {type: RollingUpdate}}}, expect: deny}
 - {name: PVCs are deleted, patch: {spec: {persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}}}, expect: deny}
-- name: an annotation of the pods, which the controller rolls out
-  patch: {spec: {template: {metadata: {annotations: {example.com/restarted: now}}}}}
-  expect: allow
+- {name: the history, patch: {spec: {revisionHistoryLimit: 9}}, expect: allow}

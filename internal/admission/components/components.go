@@ -16,15 +16,20 @@ import (
 	"github.com/quorate/quorate/cel/rules"
 )
 
-// subresources has the subresource that each webhook judges, by the webhook's name.
-var subresources = map[string]string{
-	"components.quorate.dev":       cel.Main,
-	"scale.components.quorate.dev": cel.Scale,
+// NodeWebhook fails open, because no request for a Node may depend on a pod.
+const NodeWebhook = "nodes.components.quorate.dev"
+
+// targets has the requests that each webhook judges, by the webhook's name.
+var targets = map[string]cel.WebhookTarget{
+	"components.quorate.dev":         {},
+	"scale.components.quorate.dev":   {IsScale: true},
+	"volumes.components.quorate.dev": {Resource: "v1/persistentvolumes"},
+	NodeWebhook:                      {Resource: "v1/nodes"},
 }
 
 // IsWebhook reports whether a webhook is one of those for components.
 func IsWebhook(w admissionregistrationv1.ValidatingWebhook) bool {
-	_, ok := subresources[w.Name]
+	_, ok := targets[w.Name]
 	return ok
 }
 
@@ -47,8 +52,8 @@ func LoadMatches(controller string) (Matches, error) {
 		return nil, err
 	}
 	matches := Matches{}
-	for name, subresource := range subresources {
-		if matches[name], err = cel.BuiltInWebhookMatch(catalogue, subresource, controller); err != nil {
+	for name, target := range targets {
+		if matches[name], err = cel.BuiltInWebhookMatch(catalogue, target, controller); err != nil {
 			return nil, fmt.Errorf("build the match conditions of webhook %s: %w", name, err)
 		}
 	}

@@ -251,7 +251,7 @@ func TestChartValues(t *testing.T) {
 		}
 	}
 	for mode, want := range map[string]string{
-		"Deny": "4 webhooks, 0 that warn, policies: true", "Warn": "4 webhooks, 2 that warn, policies: false",
+		"Deny": "6 webhooks, 0 that warn, policies: true", "Warn": "6 webhooks, 4 that warn, policies: false",
 		"Off": "2 webhooks, 0 that warn, policies: false", "false": "2 webhooks, 0 that warn, policies: false",
 	} {
 		all := renderChart(t, "componentProtection="+mode)

@@ -99,6 +99,7 @@ var granted = map[string]string{
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-persistentvolumeclaims-for-users": "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-poddisruptionbudgets-for-users":   "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-pods-for-users":                   "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-persistentvolumes-for-users":      "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-services-for-users":               "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-statefulsets-for-users":           "get patch",
 }

@@ -15,7 +15,7 @@ import (
 
 // newGate judges by the rules of the CRDs that this binary carries, so that the
 // webhook says what the API server says.
-func newGate(o Options, engine *cel.Engine, own *userrules.Store, metrics *webhooks.Metrics) (*webhooks.Gate, error) {
+func newGate(o Options, engine *cel.Engine, own *userrules.Store, live *kube.Live, metrics *webhooks.Metrics) (*webhooks.Gate, error) {
 	resources, err := webhooks.ResourcesOf(own.CRDs)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,8 @@ func newGate(o Options, engine *cel.Engine, own *userrules.Store, metrics *webho
 	}
 	expectBypasses(own, metrics)
 	return webhooks.New(webhooks.Options{
-		Judge: engine, Own: own, Resources: resources.WithBuiltIns(own.BuiltIn), Live: own.Live, Access: access,
+		Judge: engine, Own: own, Resources: resources.WithBuiltIns(own.BuiltIn), Live: live, Access: access,
+		Pods: live, Namespaces: o.WatchNamespaces,
 		Reservations: reservations, Events: events, Controller: o.Identity(), Metrics: metrics, Log: o.Log.WithName("gate"),
 	})
 }

@@ -134,7 +134,7 @@ func assemble(o Options, out outside) (*replica, error) {
 	if o.Role == RoleControllers {
 		r.health = healthEndpoint(o.HealthAddress, onceWebhookIsReady(out.client, o.Namespace))
 	} else {
-		g, err := newGate(o, engine, r.rules, metrics)
+		g, err := newGate(o, engine, r.rules, live, metrics)
 		if err != nil {
 			return nil, err
 		}

@@ -67,6 +67,9 @@ spec:
         {{- if .Values.webhook.clientCASecret }}
         - --webhook-client-ca=/etc/quorate/webhook-clients/ca.crt
         {{- end }}
+        {{- with .Values.watchNamespaces }}
+        - --watch-namespaces={{ join "," (uniq .) }}
+        {{- end }}
         {{- with .Values.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

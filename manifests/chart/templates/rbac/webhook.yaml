@@ -1,5 +1,5 @@
 {{- define "quorate.webhook.namespaced" }}
-# Check whether an Etcd can spare a pod or a PVC.
+# Check whether an Etcd can spare a pod or a PVC, and find the members on a Node.
 - apiGroups: [""]
   resources: [pods, persistentvolumeclaims]
   verbs: [list]
@@ -27,6 +27,10 @@
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get, list, watch]
+# Check that a review is about a real Node or volume before anything is reserved for it.
+- apiGroups: [""]
+  resources: [nodes, persistentvolumes]
+  verbs: [get]
 # Warn of a StorageClass that does not exist.
 - apiGroups: [storage.k8s.io]
   resources: [storageclasses]

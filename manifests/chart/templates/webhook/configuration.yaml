@@ -1,6 +1,6 @@
 {{- if not .Values.externalBackupsOnly -}}
 # The webhooks fail closed, but match only Quorate's own kinds and the objects that belong
-# to an Etcd. Other objects are not affected. Deleting this object disables the webhooks.
+# to an Etcd. The one for Nodes fails open. Other objects are not affected. Deleting this object disables the webhooks.
 #
 # DELETE is matched only where a rule checks deletions, so that an unavailable webhook does
 # not block the deletion of a namespace.
@@ -63,13 +63,13 @@ webhooks:
     resources: [admissionrules]
 {{- if has .Values.componentProtection (list "Deny" "Warn") }}
 {{- $warn := eq .Values.componentProtection "Warn" }}
-# These two webhooks protect the objects that belong to an Etcd. They match no request until
-# the manager adds rules, objectSelector and matchConditions, which it does once no older
-# manager is serving.
-{{- range list "components" "scale.components" }}
+# These webhooks protect the objects that belong to an Etcd, and the Nodes of its members. They
+# match no request until the manager adds rules, objectSelector and matchConditions, which it does
+# once no older manager is serving.
+{{- range list "components" "scale.components" "volumes.components" "nodes.components" }}
 - name: {{ . }}.quorate.dev
   admissionReviewVersions: [v1]
-  failurePolicy: {{ ternary "Ignore" "Fail" $warn }}
+  failurePolicy: {{ ternary "Ignore" "Fail" (or $warn (eq . "nodes.components")) }}
   matchPolicy: Equivalent
   sideEffects: NoneOnDryRun
   timeoutSeconds: 5

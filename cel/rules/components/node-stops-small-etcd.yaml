@@ -1,0 +1,16 @@
+id: node-stops-small-etcd
+doc: Warns that a Node's deletion or a NoExecute taint stops an Etcd of one or two members.
+resource: v1/nodes
+operations: [UPDATE, DELETE]
+action: warn
+expression: |
+  !variables.hasCluster || !variables.canNeverSpareVoter || !variables.disrupted.exists(m, has(m.voter))
+message: >-
+  An Etcd on this Node cannot spare a member, and is unavailable until its pod runs again. (node-stops-small-etcd)
+messageExpression: |
+  'Kubernetes will stop %s. Etcd %s cannot spare a member, and is unavailable until all its pods run again. (node-stops-small-etcd)'.format([
+    variables.targetNames.join(' and '), variables.etcdInMessage])
+reason: FieldValueInvalid
+fieldPath: .metadata.name
+layers: [webhook]
+binds: all-but-controller

@@ -1,0 +1,115 @@
+package cel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+
+	celgo "github.com/google/cel-go/cel"
+	celconfig "k8s.io/apiserver/pkg/apis/cel"
+)
+
+// Shared is the file that a folder's policy.yaml names under shared. A rule that reads one of its variables gets all of them
+// before its own, and their live reads. They are compiled once for the folder, and evaluated at most once for a verdict.
+type Shared struct {
+	Live      map[string]LiveRead `json:"live,omitempty"`
+	Variables []Variable          `json:"variables"`
+
+	// File is where the variables were read from.
+	File string `json:"-"`
+
+	compiled func() ([]*gateVariable, error)
+}
+
+func loadShared(fsys fs.FS, file string) (*Shared, error) {
+	data, err := fs.ReadFile(fsys, file)
+	if err != nil {
+		return nil, fmt.Errorf("read the shared variables: %w", err)
+	}
+	s := &Shared{File: file}
+	s.compiled = sync.OnceValues(func() ([]*gateVariable, error) {
+		variables, err := (&Rule{Live: s.Live, Variables: s.Variables}).compileVariables()
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", s.File, err)
+		}
+		return variables, nil
+	})
+	return s, DecodeStrict(file, data, s)
+}
+
+// addTo leaves a rule alone that reads no shared variable, because the live reads would bind it to the webhook.
+func (s *Shared) addTo(r *Rule) error {
+	merged := Rule{Variables: slices.Concat(s.Variables, r.Variables)}
+	if used := merged.variablesOf(r.Expression, r.MessageExpression); len(used) == 0 || !slices.Contains(s.Variables, used[0]) {
+		return nil
+	}
+	if len(r.Live) > 0 || r.Path != "" {
+		return &SourceError{File: r.File, Problem: "a rule that reads the variables of " + s.File + " cannot set live or path"}
+	}
+	r.Shared, r.Variables, r.Live = s, merged.Variables, maps.Clone(s.Live)
+	return nil
+}
+
+// SharedCount returns how many of the rule's variables are shared. They come first.
+func (r *Rule) SharedCount() int {
+	if r.Shared == nil {
+		return 0
+	}
+	return len(r.Shared.Variables)
+}
+
+// compiledShared returns the shared variables with which a rule begins, as far as they need no further compilation.
+// A mutant has changed one of them. The later ones keep their programs if its type stays, but must not share their values.
+func (r *Rule) compiledShared(env *celgo.Env) ([]*gateVariable, error) {
+	if r.Shared == nil {
+		return nil, nil
+	}
+	original, err := r.Shared.compiled()
+	changed := 0
+	for changed < len(original) && r.Variables[changed] == r.Shared.Variables[changed] {
+		changed++
+	}
+	compiled := slices.Clone(original[:changed])
+	if changed == len(original) {
+		return compiled, err
+	}
+	if compiled, err = r.compileNextVariable(env, compiled); err != nil || !compiled[changed].valueType.IsExactType(original[changed].valueType) {
+		return compiled, err
+	}
+	for i := changed + 1; i < len(original) && r.Variables[i] == r.Shared.Variables[i]; i++ {
+		compiled = append(compiled, new(*original[i]))
+	}
+	return compiled, nil
+}
+
+// ErrNoVariable says that the rules for a request do not share a variable.
+var ErrNoVariable = errors.New("the rules share no such variable")
+
+// ReadShared evaluates a variable that the rules for a request share, and stores its value in what into points to.
+func (e *Engine) ReadShared(ctx context.Context, r *Request, name string, into any) error {
+	rules, wanted := e.resources[r.Resource], Variable{Name: name}.Reference()
+	if rules == nil {
+		return fmt.Errorf("read %s: %w", wanted, ErrNoVariable)
+	}
+	for _, g := range rules.gates {
+		i := slices.IndexFunc(g.variables[:g.rule.SharedCount()], func(v *gateVariable) bool { return v.reference == wanted })
+		if i < 0 || !g.applies(r, false) {
+			continue
+		}
+		vars := rules.vars(r, rules.storage)
+		scope := vars.withVariables(ctx, vars.at(nil), g, new(uint64(celconfig.RuntimeCELCostBudget)))
+		target := reflect.ValueOf(into).Elem()
+		value, err := scope.evaluate(g.variables[i]).ConvertToNative(target.Type())
+		if err != nil {
+			return fmt.Errorf("read %s: %w", wanted, err)
+		}
+		target.Set(reflect.ValueOf(value))
+		return nil
+	}
+	return fmt.Errorf("read %s: %w", wanted, ErrNoVariable)
+}
