@@ -136,7 +136,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
 		origin:      &origin.Reconciler{State: s, Out: out, Cache: r.Client, CanReadBackups: r.Recovery},
 		reverted:    &reverted.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Cache: r.Client, Live: r.Live, CanReadOperations: r.Recovery},
-		workload:    &workload.Reconciler{State: s, Out: out, Memory: &m.workload, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
+		workload:    &workload.Reconciler{State: s, Out: out, Memory: &m.workload, Live: r.Live, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, RemoveNext: members.RemoveNext},
 		rollout:     restarter,
 		integrity:   &integrity.Reconciler{State: s, Out: out, Memory: &m.integrity, Observe: observer, Remote: etcd, Act: actor},

@@ -151,6 +151,7 @@ func (f *features) steps() []holdableStep {
 		step("compare data", f.integrity.CompareData).despiteHold(),                   // A member with wrong data needs a repair.
 		step("follow choice", f.integrity.FollowChoice).despiteHold(),                 // So does one that differs from the chosen data.
 		step("hold drains", f.workload.HoldDrains).despiteHold(),                      // A drain must not get ahead of a finding.
+		step("reserve tainted pods", f.workload.ReserveTaintedPods).despiteHold(),     // The steps that stop a pod must see that.
 		step("move leadership", f.integrity.MoveLeadership).despiteHold(),             // It must not wait for a repair.
 		step("prune repairs", f.repair.PruneHistory).despiteHold(),                    // The history limits the repairs.
 		step("repair", f.repair.RepairMember),                                         // The rolling update may be waiting for this member.
@@ -208,6 +209,7 @@ func (f *features) pausedSteps() cycle.Steps {
 		{"retain volumes", f.volumes.RetainVolumes},
 		{"compare data", f.integrity.CompareData},
 		{"hold drains", f.workload.HoldDrains},
+		{"reserve tainted pods", f.workload.ReserveTaintedPods},
 	}
 }
 

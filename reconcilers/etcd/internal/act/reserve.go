@@ -68,6 +68,25 @@ func (a *Actor) reserve(ctx context.Context, m guard.Member, action string, stop
 	return ErrDisrupted
 }
 
+// ReserveEvictions keeps others from counting on pods that Kubernetes is going to evict.
+func (a *Actor) ReserveEvictions(ctx context.Context, pods []*corev1.Pod) error {
+	s, present := a.state, reservation.Present{}
+	if a.clients.Reservations == nil || len(pods) == 0 {
+		return nil
+	}
+	for _, pod := range s.Pods {
+		present[pod.UID] = pod.DeletionTimestamp.IsZero()
+	}
+	for _, pvc := range s.PVCs {
+		present[pvc.UID] = pvc.DeletionTimestamp.IsZero()
+	}
+	err := reservation.ErrConflict
+	for attempt := 0; attempt < maxAttempts && errors.Is(err, reservation.ErrConflict); attempt++ {
+		err = a.clients.Reservations.ReserveEvictions(ctx, s.Etcd, pods, present, s.Clock.Now())
+	}
+	return err
+}
+
 func podsByID(s *state.Observed) map[uint64]string {
 	pods := map[uint64]string{}
 	for i := range render.MaxOrdinals {

@@ -91,7 +91,7 @@ func availablePods(s *state.Observed) (count int) {
 }
 
 // unreliablePods counts the available pods that the quorum cannot rely on, because their members
-// have wrong data, or are being replaced or removed. It leaves out a pod for which the deletion of its PVC
+// are down, have wrong data, or are being replaced or removed. It leaves out a pod for which the deletion of its PVC
 // has left a reservation in the PDB, because the budget would pay for that pod twice.
 func unreliablePods(s *state.Observed) (count int) {
 	for i := range render.MaxOrdinals {
@@ -100,7 +100,7 @@ func unreliablePods(s *state.Observed) (count int) {
 		}
 		m, listed := s.Member(i)
 		intended := slices.ContainsFunc(s.Etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == etcdclient.FormatID(m.ID) })
-		if s.HasTerminatingPVC(i) || s.View != nil && (!listed || intended || s.IsCorrupt(m)) {
+		if s.HasTerminatingPVC(i) || s.View != nil && (!listed || intended || !m.Healthy || s.IsCorrupt(m)) {
 			count++
 		}
 	}

@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
@@ -138,4 +140,25 @@ func (s *Observed) Running() guard.Running {
 		}
 	}
 	return r
+}
+
+// IsDownButReady reports whether the member list has a pod's member as unhealthy although the pod counts as available,
+// as it does for a while after its node has failed.
+func (s *Observed) IsDownButReady(pod *corev1.Pod) bool {
+	m, isListed := s.memberOf(pod)
+	return isListed && !m.Healthy && conditions.IsPodAvailable(pod)
+}
+
+// IsHealthyButUnready reports whether a pod is not ready although its voter is healthy, as when its kubelet is silent.
+func (s *Observed) IsHealthyButUnready(pod *corev1.Pod) bool {
+	m, isListed := s.memberOf(pod)
+	return isListed && m.Healthy && !m.Learner && pod.DeletionTimestamp.IsZero() && !conditions.IsPodReady(pod)
+}
+
+func (s *Observed) memberOf(pod *corev1.Pod) (_ guard.Member, isListed bool) {
+	ordinal, isOwn := s.Names.Ordinal(pod.Name)
+	if !isOwn {
+		return guard.Member{}, false
+	}
+	return s.Member(ordinal)
 }

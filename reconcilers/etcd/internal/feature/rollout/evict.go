@@ -58,19 +58,20 @@ func (r *Reconciler) restartPod(ctx context.Context, action *act.Action, pod *co
 }
 
 // Restart evicts a pod so that every PDB is respected, or returns the end of a sentence on why not. An
-// eviction cannot work in two cases: the Etcd's own PDB never allows one with one or two members, and the
-// API server evicts no pod that two PDBs cover. The pod is then deleted, once the PDBs that count allow a disruption.
+// eviction cannot work in three cases: the Etcd's own PDB never allows one with one or two members, it has
+// already paid for a ready pod whose member is down, and the API server evicts no pod that two PDBs cover. The pod
+// is then deleted, once the PDBs that count allow a disruption.
 func (r *Reconciler) Restart(ctx context.Context, action *act.Action, pod *corev1.Pod) (refusal string, _ error) {
 	pdbs, err := pdbsCovering(ctx, r.Live, pod.Namespace, *pod)
 	if err != nil {
 		return "", err
 	}
 	size := r.State.SetReplicas()
-	noSpare := guard.Quorum(size) == size
-	if noSpare {
+	skipsOwnPDB := guard.Quorum(size) == size || r.State.IsDownButReady(pod)
+	if skipsOwnPDB {
 		pdbs = slices.DeleteFunc(pdbs, func(b policyv1.PodDisruptionBudget) bool { return r.State.Owns(&b) })
 	}
-	if noSpare || len(pdbs) > 1 {
+	if skipsOwnPDB || len(pdbs) > 1 {
 		if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 {
 			return fmt.Sprintf("PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pdbs[i].Name), nil
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -22,6 +23,8 @@ const (
 	maxErrors = 10
 	// observedInterval is how often the time of a lasting error is updated.
 	observedInterval = time.Minute
+	// confirmInterval is how often status.membersCheckedAt is updated at most. Admission believes it for a minute.
+	confirmInterval = 10 * time.Second
 )
 
 // Reconciler has the status steps for one reconcile.
@@ -60,6 +63,7 @@ func (r *Reconciler) Update(context.Context) error {
 	} else if s.Replicas() > 0 {
 		status.Members = etcdclient.Unheard(status.Members, s.Now())
 	}
+	r.setMembersCheckedAt()
 	r.setPaused()
 	r.setQuorate()
 	r.setReady()
@@ -72,6 +76,19 @@ func (r *Reconciler) Update(context.Context) error {
 	r.Out.Metrics.ObserveMembers(s.Etcd, s.View)
 	r.Out.Metrics.ObserveStatus(s.Etcd)
 	return nil
+}
+
+// setMembersCheckedAt leaves the field unset while the pods agree with etcd, so that an idle Etcd causes no writes.
+func (r *Reconciler) setMembersCheckedAt() {
+	s, checkedAt := r.State, &r.Out.Status.MembersCheckedAt
+	if !slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return s.IsHealthyButUnready(&pod) }) {
+		*checkedAt = metav1.Time{}
+		return
+	}
+	if s.Clock.Since(checkedAt.Time).Abs() >= confirmInterval {
+		*checkedAt = s.Now()
+	}
+	r.Out.AgainWithin(confirmInterval)
 }
 
 // setLastErrors replaces status.lastErrors with the failures of this reconcile, and sends an event for

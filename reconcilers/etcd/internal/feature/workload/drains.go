@@ -2,7 +2,9 @@ package workload
 
 import (
 	"context"
+	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -15,12 +17,13 @@ import (
 
 // HoldDrains applies the PDB after the members' data was compared, and reports whether drains wait. It also runs when Sync
 // does not, as in a paused Etcd. It leaves an Etcd alone that has its cluster to itself and has never had a mismatch,
-// unless a PVC is or was Terminating.
+// unless a member is down behind a ready pod, or a PVC is or was Terminating.
 func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	s, found := r.State, r.State.Etcd.Status.Repair
 	isOrWasShared := len(s.ForeignMembers())+len(s.Etcd.Status.ForeignMembers) > 0
 	isOrWasDisputed := found.DataDisputed || !found.LastMismatch.IsZero()
-	if desired.WantsPDB(s) && (isOrWasShared || isOrWasDisputed || len(s.TerminatingVoters()) > 0 || r.isPDBRaised(ctx)) {
+	hasDownMember := slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return s.IsDownButReady(&pod) })
+	if desired.WantsPDB(s) && (isOrWasShared || isOrWasDisputed || hasDownMember || len(s.TerminatingVoters()) > 0 || r.isPDBRaised(ctx)) {
 		if err := r.syncPDB(ctx); err != nil {
 			return r.Out.Tolerate(err)
 		}

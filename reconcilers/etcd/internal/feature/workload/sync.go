@@ -45,6 +45,7 @@ type Reconciler struct {
 	State   *state.Observed
 	Out     *state.Outcome
 	Memory  *Memory
+	Live    client.Reader
 	Observe *observe.Observer
 	Apply   *apply.Applier
 	Act     *act.Actor
