@@ -89,6 +89,9 @@ func variableExpression(first *cel.Rule, engine *cel.Engine, i int) *expression 
 			engineOf := onceForEach(func(r *cel.Rule) (*cel.Engine, error) {
 				changed := *r
 				changed.Variables = variablesWith(r, text)
+				if r.Action != cel.ActionWarn { // Only a warning is told by its text, and a long message is slow to compile.
+					changed.MessageExpression = ""
+				}
 				return engine.WithRule(&changed)
 			})
 			_, err := engineOf(first)

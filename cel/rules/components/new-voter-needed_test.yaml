@@ -139,3 +139,8 @@ cases:
         foreignMembers: [{id: b0, role: voter, reachability: Unknown}]
     pods: [*p0, *p1, *p3]
   expect: deny
+- name: the PVC of a learner while a voter is down
+  resource: v1/persistentvolumeclaims
+  old: {metadata: {name: data-orders-4}, status: {phase: Bound, conditions: null}}
+  live: {pods: [*p0, *p1, *down2, {<<: *stopping3, status: *up}, {metadata: {name: orders-4}, status: *down}]}
+  expect: allow

@@ -146,3 +146,9 @@ cases:
     - {metadata: {name: data-orders-4}}
   expect: deny
   messageContains: would stop orders-0 and orders-1
+- name: a new voter that the others can spare, whatever the outdated status says of them
+  old: {metadata: {name: node-d}}
+  live:
+    etcd: {spec: {replicas: 5}, status: {members: [*m0, *sick1, *sick2]}}
+    pods: [*p0, *p1, *p2, {metadata: {name: orders-3}, spec: {nodeName: node-d}, status: *up}]
+  expect: allow

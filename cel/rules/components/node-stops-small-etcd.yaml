@@ -4,7 +4,7 @@ resource: v1/nodes
 operations: [UPDATE, DELETE]
 action: warn
 expression: |
-  !variables.hasCluster || !variables.canNeverSpareVoter || !variables.disrupted.exists(m, has(m.voter))
+  !variables.hasCluster || !variables.canNeverSpareVoter || variables.disrupted == []
 message: >-
   An Etcd on this Node cannot spare a member, and is unavailable until its pod runs again. (node-stops-small-etcd)
 messageExpression: |
