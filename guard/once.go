@@ -13,15 +13,22 @@ import (
 const maxCompleted = 32
 
 // AlreadyCompleted says why an operation with a known fingerprint does not run.
-const AlreadyCompleted = "An operation with this name and spec has already completed, and running it again would discard the writes since then. " +
+const AlreadyCompleted = "An operation with this name has already completed, and running it again would discard the writes since then. " +
 	"If a GitOps or backup tool recreated it, remove it there. To repeat it on purpose, give it another name."
 
-// Fingerprint identifies an operation by its name and spec. Unlike the UID, it stays the same when
-// a tool creates the operation again. Fingerprints are stored, so a new field of a spec must be
-// omitted from JSON while it is not set.
-func Fingerprint[Spec v1alpha1.EtcdOperationSpec | v1alpha1.TalosOperationSpec](name string, spec Spec) string {
+// Fingerprint identifies an operation by its name. Unlike the UID, it stays the same when a tool creates the
+// operation again. It leaves out the spec, because a forced apply does that for any edit of the manifest.
+func Fingerprint(name string) string { return hashOf(name) }
+
+// HasCompleted reports whether the stored fingerprints have an operation. Up to release 0.7 they included
+// the spec, so a new field of a spec must be omitted from JSON while it is not set.
+func HasCompleted[Spec v1alpha1.EtcdOperationSpec | v1alpha1.TalosOperationSpec](completed []string, name string, spec Spec) bool {
+	return slices.Contains(completed, Fingerprint(name)) || slices.Contains(completed, hashOf(name, spec))
+}
+
+func hashOf(values ...any) string {
 	sum := sha256.New()
-	_ = json.NewEncoder(sum).Encode([]any{name, spec}) // these types always encode
+	_ = json.NewEncoder(sum).Encode(values) // these types always encode
 	return hex.EncodeToString(sum.Sum(nil)[:8])
 }
 

@@ -13,12 +13,16 @@ import (
 // Fingerprints are stored, so a later release must compute the same ones.
 func TestFingerprintIsStable(t *testing.T) {
 	spec := v1alpha1.EtcdOperationSpec{Kind: "restore", EtcdRef: v1alpha1.LocalRef{Name: "orders"}, Confirm: "orders"}
-	if got, want := guard.Fingerprint("again", spec), "4153c0cf1dc19f8b"; got != want {
-		t.Errorf("an EtcdOperation has %s, want %s", got, want)
+	if !guard.HasCompleted([]string{"4153c0cf1dc19f8b"}, "again", spec) {
+		t.Error("an EtcdOperation that release 0.7 has recorded would run again")
 	}
 	talos := v1alpha1.TalosOperationSpec{Kind: "etcd-restore", ClusterRef: v1alpha1.LocalRef{Name: "factory"}}
-	if got, want := guard.Fingerprint("again", talos), "dddc71ad0ac501a6"; got != want {
-		t.Errorf("a TalosOperation has %s, want %s", got, want)
+	if !guard.HasCompleted([]string{"dddc71ad0ac501a6"}, "again", talos) {
+		t.Error("a TalosOperation that release 0.7 has recorded would run again")
+	}
+	recorded := []string{"35563a758a9996e5"}
+	if !guard.HasCompleted(recorded, "again", spec) || guard.HasCompleted(recorded, "other", spec) {
+		t.Errorf("want only the name again to have the fingerprint %s", recorded)
 	}
 }
 

@@ -269,7 +269,7 @@ type Lineage struct {
 	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision"`
 
-	// completedOperations lists hashes of the name and spec of the last 32
+	// completedOperations lists hashes of the names of the last 32
 	// operations that replaced the cluster. An operation with a listed hash does
 	// not run again.
 	// +optional

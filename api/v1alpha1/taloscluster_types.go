@@ -193,7 +193,7 @@ type TalosClusterStatus struct {
 	// object store is ignored.
 	// +optional
 	RestoreMarker *RestoreMarker `json:"restoreMarker,omitempty"`
-	// completedOperations lists hashes of the name and spec of the last 32
+	// completedOperations lists hashes of the names of the last 32
 	// operations that replaced the cluster. An operation with a listed hash does
 	// not run again.
 	// +optional

@@ -177,7 +177,7 @@ spec:
                 type: string
               completedOperations:
                 description: |-
-                  completedOperations lists hashes of the name and spec of the last 32
+                  completedOperations lists hashes of the names of the last 32
                   operations that replaced the cluster. An operation with a listed hash does
                   not run again.
                 items:

@@ -28,7 +28,9 @@ func TestOperationRunsOnce(t *testing.T) {
 	}
 
 	w.remove(w.op())
-	w.must(w.api.Create(t.Context(), order()))
+	edited := order() // A forced apply recreates an operation for any change of its spec.
+	edited.Spec.EtcdRestore.Reason = "edited"
+	w.must(w.api.Create(t.Context(), edited))
 	w.look()
 	if s := w.op().Status; s.Phase != v1alpha1.PhasePaused || !strings.Contains(s.FailureReason, "has already completed") || w.loaded() != nil {
 		t.Errorf("the second time it is %s: %s", s.Phase, s.FailureReason)

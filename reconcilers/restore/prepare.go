@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -22,7 +21,7 @@ func (c *restoreCycle) prepare(ctx context.Context) error {
 	if c.cluster == nil || c.backup == nil || c.storeErr != nil {
 		return c.out.pauseUnchanged(ctx, c.missing())
 	}
-	if slices.Contains(c.cluster.Status.CompletedOperations, guard.Fingerprint(c.op.Name, c.op.Spec)) {
+	if guard.HasCompleted(c.cluster.Status.CompletedOperations, c.op.Name, c.op.Spec) {
 		return c.out.pause(ctx, c.out.Explain(v1alpha1.Problem{Cause: "Nothing was changed.", Detail: guard.AlreadyCompleted}))
 	}
 	if c.markerErr != nil {

@@ -107,7 +107,7 @@ func (c *restoreCycle) recordCompleted(ctx context.Context) error {
 	if c.ours() {
 		completed = c.marker.Completed
 	}
-	completed = guard.WithCompleted(completed, guard.Fingerprint(c.op.Name, c.op.Spec))
+	completed = guard.WithCompleted(completed, guard.Fingerprint(c.op.Name))
 	if slices.Equal(completed, c.cluster.Status.CompletedOperations) {
 		return nil
 	}

@@ -60,7 +60,7 @@ func TestPrepareATarget(t *testing.T) {
 	if spec := m.Operation.Spec.EtcdRestore; m.Schema != 2 || spec.Snapshot != shot || spec.Target != nil {
 		t.Errorf("the marker has schema %d and the spec %+v", m.Schema, spec)
 	}
-	if op := b.order.Operation; op.Spec.EtcdRestore.Target == nil || !slices.Contains(m.Completed, guard.Fingerprint(op.Name, op.Spec)) {
+	if op := b.order.Operation; op.Spec.EtcdRestore.Target == nil || !slices.Contains(m.Completed, guard.Fingerprint(op.Name)) {
 		t.Errorf("the operation %+v could run again", op.Spec.EtcdRestore)
 	}
 	if got := b.left(); !slices.Equal(got, []string{"identity", "marker.json", "snapshot.db", segment, m.Pinned.Object(), snapshot.MarkerName}) {
@@ -79,7 +79,7 @@ func TestPrepareWithAWriteStopDeadline(t *testing.T) {
 	if got := m.WriteStopDeadline(); got != 20*time.Minute {
 		t.Errorf("the marker has the deadline %s, want 20m", got)
 	}
-	if !slices.Contains(m.Completed, guard.Fingerprint(op.Name, op.Spec)) {
+	if !slices.Contains(m.Completed, guard.Fingerprint(op.Name)) {
 		t.Error("the operation could run again after a released version has recreated it without its deadline")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -65,7 +64,8 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 		return guard.RecoveryPlan{Blocked: guard.OfEarlierEtcd}
 	case guard.IsCopy(op):
 		return guard.RecoveryPlan{Blocked: guard.CopiedOperation}
-	case lineage != nil && slices.Contains(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec)):
+	// Every completed operation has changed the cluster ID, so one that names the current ID is a new request.
+	case lineage != nil && op.Spec.ClusterID != s.Etcd.Status.ClusterID && guard.HasCompleted(lineage.CompletedOperations, op.Name, op.Spec):
 		return guard.RecoveryPlan{Blocked: guard.AlreadyCompleted}
 	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):
 		return guard.RecoveryPlan{Blocked: "The operation cannot start. " + conditions.Describe(diagnose.OtherCluster(s))}

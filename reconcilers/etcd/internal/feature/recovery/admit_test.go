@@ -26,7 +26,8 @@ func TestPlanOperationRefusesOldOperations(t *testing.T) {
 			op.Labels = map[string]string{"velero.io/restore-name": "r"}
 		}, copied},
 		{"completed before", func(e *v1alpha1.Etcd, op *v1alpha1.EtcdOperation) {
-			e.Status.Lineage = &v1alpha1.Lineage{CompletedOperations: []string{guard.Fingerprint(op.Name, op.Spec)}}
+			e.Status.ClusterID = "c2"
+			e.Status.Lineage = &v1alpha1.Lineage{CompletedOperations: []string{guard.Fingerprint(op.Name)}}
 		}, guard.AlreadyCompleted},
 	} {
 		s := &state.Observed{Etcd: &v1alpha1.Etcd{}}
@@ -35,6 +36,20 @@ func TestPlanOperationRefusesOldOperations(t *testing.T) {
 		tt.change(s.Etcd, op)
 		if got := planOperation(s, op).Blocked; got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// People reuse the manifest of an operation, with the ID of the cluster that the earlier one has left.
+func TestNameOfACompletedOperation(t *testing.T) {
+	s := &state.Observed{Etcd: &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: new(int32(1))}}}
+	s.Etcd.Status.ClusterID = "c2"
+	s.Etcd.Status.Lineage = &v1alpha1.Lineage{CompletedOperations: []string{guard.Fingerprint("restore")}}
+	for id, want := range map[v1alpha1.HexID]bool{"": true, "c1": true, "c2": false} {
+		op := &v1alpha1.EtcdOperation{Spec: v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, ClusterID: id}}
+		op.Name = "restore"
+		if blocked := planOperation(s, op).Blocked; (blocked == guard.AlreadyCompleted) != want {
+			t.Errorf("clusterID %q: blocked by %q", id, blocked)
 		}
 	}
 }

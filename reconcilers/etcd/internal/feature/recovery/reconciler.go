@@ -188,7 +188,7 @@ func (r *Reconciler) findJob(ctx context.Context) (j *job, others []*v1alpha1.Et
 	// Release 77a6fe7 did not record completed operations.
 	if lineage := r.Out.Status.Lineage; lineage != nil && len(lineage.CompletedOperations) == 0 {
 		for _, op := range completed {
-			lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
+			lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name))
 		}
 	}
 	current := slices.IndexFunc(others, func(op *v1alpha1.EtcdOperation) bool { return recorded == nil || string(op.UID) == recorded.Token })

@@ -83,7 +83,7 @@ func (r steps) commit(ctx context.Context) replacing.Result {
 	r.Out.ReplaceCluster(etcdclient.FormatID(uint64(seeded.ClusterID)))
 	status.Lineage.Revision = seeded.Revision
 	if op := r.operation; op != nil {
-		status.Lineage.CompletedOperations = guard.WithCompleted(status.Lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
+		status.Lineage.CompletedOperations = guard.WithCompleted(status.Lineage.CompletedOperations, guard.Fingerprint(op.Name))
 	}
 	if r.kind != replacing.RecoverQuorum { // A quorum recovery keeps the data that may be wrong or outdated.
 		if !equality.Semantic.DeepEqual(status.Origin, status.Recovery.Origin) {
