@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 // WebhookCondition returns a match condition with which the API server skips the webhook for an
@@ -14,6 +16,7 @@ import (
 // and subresources always reach the webhook. For built-in resources, see BuiltInWebhookMatch.
 //
 // A rule over oldSelf must allow an update that changes nothing, since it is not asked about one.
+// Quorate's own rules must also allow an update that changes only spec.deletionProtection.
 func WebhookCondition(c *Catalogue) (string, error) {
 	var clauses []string
 	for _, r := range c.Rules {
@@ -29,9 +32,18 @@ func WebhookCondition(c *Catalogue) (string, error) {
 	// The reverse order puts spec first, which ends the evaluation most often.
 	slices.Sort(clauses)
 	slices.Reverse(clauses)
+	clauses = slices.Compact(clauses)
+	if i := slices.Index(clauses, differs([]string{"spec"})); i >= 0 && c.Group == v1alpha1.Group {
+		clauses[i] += " && " + differsBeyondProtection
+	}
 	always := []string{`request.operation != "UPDATE"`, `request.?subResource.orValue("") != ""`}
-	return strings.Join(append(always, slices.Compact(clauses)...), "\n|| "), nil
+	return strings.Join(append(always, clauses...), "\n|| "), nil
 }
+
+// differsBeyondProtection is true if a field of spec other than deletionProtection was changed, added or removed. An Etcd's deletion is
+// refused while the webhook is down, so the update that allows the deletion has to work then too.
+const differsBeyondProtection = `[object, oldObject].exists(o, ` +
+	`o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))`
 
 // updateClauses returns expressions of which one is true if the rule could refuse an update.
 func (r *Rule) updateClauses() (clauses []string, _ error) {

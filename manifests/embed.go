@@ -45,19 +45,37 @@ func loadCRDs(fsys fs.FS, dir string) ([]*apiextensionsv1.CustomResourceDefiniti
 	return crds, nil
 }
 
-//go:embed protection/policy.yaml
-var protection []byte
+var (
+	//go:embed protection/policy.yaml
+	protection []byte
+	//go:embed protection/namespaces.yaml
+	namespaceProtection []byte
+)
 
 // LoadProtection decodes the policy that refuses to delete the CRDs, and its binding. Each
 // call returns new objects.
 func LoadProtection() (*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error) {
+	return loadPolicy(protection, "the CRDs")
+}
+
+// LoadNamespaceProtection decodes the policy that refuses to delete the namespace of a protected
+// Etcd, and its binding. Each call returns new objects.
+func LoadNamespaceProtection() (
+	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
+) {
+	return loadPolicy(namespaceProtection, "the namespaces")
+}
+
+func loadPolicy(file []byte, protected string) (
+	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
+) {
 	policy, binding := &admissionregistrationv1.ValidatingAdmissionPolicy{}, &admissionregistrationv1.ValidatingAdmissionPolicyBinding{}
-	first, second, _ := bytes.Cut(protection, []byte("\n---\n"))
+	first, second, _ := bytes.Cut(file, []byte("\n---\n"))
 	if err := yaml.UnmarshalStrict(first, policy); err != nil {
-		return nil, nil, fmt.Errorf("decode the policy that protects the CRDs: %w", err)
+		return nil, nil, fmt.Errorf("decode the policy that protects %s: %w", protected, err)
 	}
 	if err := yaml.UnmarshalStrict(second, binding); err != nil {
-		return nil, nil, fmt.Errorf("decode the binding of the policy that protects the CRDs: %w", err)
+		return nil, nil, fmt.Errorf("decode the binding of the policy that protects %s: %w", protected, err)
 	}
 	return policy, binding, nil
 }

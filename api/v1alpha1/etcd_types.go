@@ -76,11 +76,12 @@ type EtcdSpec struct {
 	// pod configures the scheduling, resources and metadata of the member pods.
 	// +optional
 	Pod *PodSettings `json:"pod,omitempty"`
-	// deletionProtection rejects requests to delete this Etcd while it is true.
-	// It does not prevent or delay the deletion of the Etcd's namespace, which
-	// deletes the Etcd and its PVCs.
+	// deletionProtection rejects requests to delete this Etcd or its namespace.
+	// If it is unset, the Etcd is protected once it has formed a cluster, which
+	// status.clusterID shows. If it is true, the Etcd is protected from its
+	// creation. Set it to false before you delete the Etcd.
 	// +optional
-	DeletionProtection bool `json:"deletionProtection,omitempty"`
+	DeletionProtection *bool `json:"deletionProtection,omitempty"`
 	// autoRepair lets the controller repair a member that stays unhealthy while
 	// the others have a quorum. It restarts a member that hangs, and replaces a
 	// member whose data is damaged or wrong, or whose Node no longer exists.

@@ -1051,6 +1051,11 @@ func (in *EtcdSpec) DeepCopyInto(out *EtcdSpec) {
 		*out = new(PodSettings)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.DeletionProtection != nil {
+		in, out := &in.DeletionProtection, &out.DeletionProtection
+		*out = new(bool)
+		**out = **in
+	}
 	if in.AutoRepair != nil {
 		in, out := &in.AutoRepair, &out.AutoRepair
 		*out = new(bool)

@@ -55,6 +55,24 @@ func withMetadata(t *testing.T, r cel.Request, value any, path ...string) *cel.R
 	return &r
 }
 
+// wantProtectionLifted checks that an update of only spec.deletionProtection skips the webhook, which has no objection of its own to it.
+func wantProtectionLifted(t *testing.T, c *cel.Catalogue, engine *cel.Engine, r cel.Request, asked func(*cel.Request) bool) {
+	r.Object = runtime.DeepCopyJSON(r.OldObject)
+	isProtected, isSet, _ := unstructured.NestedBool(r.Object, "spec", "deletionProtection")
+	if err := unstructured.SetNestedField(r.Object, isSet && !isProtected, "spec", "deletionProtection"); err != nil {
+		t.Fatal(err)
+	}
+	if asked(&r) {
+		t.Fatalf("the webhook is asked about a change of spec.deletionProtection in %v", r.OldObject)
+	}
+	for _, f := range engine.Judge(t.Context(), &r).Findings {
+		// The CRD refuses an Etcd that was invalid before, also without the webhook.
+		if rule, ok := c.Rule(f.Rule); !ok || !rule.In(cel.LayerCRD) {
+			t.Fatalf("a change of spec.deletionProtection is let by, though the webhook says %v", f)
+		}
+	}
+}
+
 // The API server asks the webhook about every request that it would refuse, and not about a
 // label or somebody's own annotation. Without any one of its clauses, the condition fails that.
 func TestConditionLetsNoRefusalBy(t *testing.T) {
@@ -82,6 +100,9 @@ func TestConditionLetsNoRefusalBy(t *testing.T) {
 			label, ticket := withMetadata(t, r, "night", "labels", "shift"), withMetadata(t, r, "4711", "annotations", "example.com/ticket")
 			if asked(label) || asked(ticket) {
 				t.Fatalf("pair %d: the webhook is asked about a change that no rule reads", p.Number)
+			}
+			if r.Resource == v1alpha1.ResourceEtcds {
+				wantProtectionLifted(t, c, engine, r, asked)
 			}
 			requests = append(requests, label, ticket, withMetadata(t, r, []any{}, "finalizers"), withMetadata(t, r, "true", "annotations", v1alpha1.AnnotationSkipRestartCheck))
 			for _, name := range []string{v1alpha1.AnnotationRelease, v1alpha1.AnnotationHeldByRestore, v1alpha1.AnnotationRequestedBy, v1alpha1.AnnotationResumes, v1alpha1.AnnotationAllowDelete} {

@@ -167,6 +167,9 @@ func (s *subject) deriveStatus() {
 		return
 	}
 	status := runningStatus(r.OldObject)
+	if s.isDeletion() { // An Etcd that was deployed has formed a cluster. Its ID does not matter to the protection.
+		status["clusterID"] = "1"
+	}
 	s.judged()["status"], r.OldObject["status"] = status, status
 	for name := range status {
 		s.derivedStatus = append(s.derivedStatus, name)

@@ -71,7 +71,7 @@ func TestLocalZoneIsThatOfTheImage(t *testing.T) {
 func TestRemovedObjects(t *testing.T) {
 	removed := func(old string) policyFiles { return policyFiles{"old.yaml": old, "in.yaml": configMap} }
 	const command = "check --strict --old old.yaml in.yaml"
-	protected := removed(ordersEtcd + "  deletionProtection: true\n")
+	protected := removed(ordersEtcd)
 	byRule := ruleFiles("operations: [DELETE]\nnamespaceSelector: {matchLabels: {env: prod}}\n"+
 		"expression: oldSelf.spec.replicas < 3", "allow")
 	byRule["in.yaml"] = configMap
@@ -87,7 +87,7 @@ func TestRemovedObjects(t *testing.T) {
 		{"without the flag, verbosely", protected, command + " -v", 0, "deletion of Etcd orders (rules skip)"},
 		{"protected", protected, command + " --prune", 1, "old.yaml:6:3: deletion of Etcd orders (rules deny)"},
 		{"protected, leniently", protected, "check --prune --old old.yaml in.yaml", 1, "(deletion-protection)"},
-		{"not protected", removed(ordersEtcd), command + " --prune", 0, "2 passed, 0 failed"},
+		{"not protected", removed(ordersEtcd + "  deletionProtection: false\n"), command + " --prune", 0, "2 passed, 0 failed"},
 		{"an AdmissionRule, and a removed Namespace", byRule, command + " --prune --rules r", 1, "Not now. (mine)"},
 		{"a policy", byPolicy, command + " --prune --rules limit.yaml", 1, "too many"},
 		{"a kind without a CRD", removed(queue("name: a", "max: 5")), command + " --prune", 0, "2 passed"},

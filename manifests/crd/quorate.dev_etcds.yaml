@@ -118,9 +118,10 @@ spec:
                 type: boolean
               deletionProtection:
                 description: |-
-                  deletionProtection rejects requests to delete this Etcd while it is true.
-                  It does not prevent or delay the deletion of the Etcd's namespace, which
-                  deletes the Etcd and its PVCs.
+                  deletionProtection rejects requests to delete this Etcd or its namespace.
+                  If it is unset, the Etcd is protected once it has formed a cluster, which
+                  status.clusterID shows. If it is true, the Etcd is protected from its
+                  creation. Set it to false before you delete the Etcd.
                 type: boolean
               etcd:
                 description: etcd configures etcd itself. All of its fields are optional.
@@ -1927,7 +1928,7 @@ spec:
                 properties:
                   completedOperations:
                     description: |-
-                      completedOperations lists hashes of the name and spec of the last 32
+                      completedOperations lists hashes of the names of the last 32
                       operations that replaced the cluster. An operation with a listed hash does
                       not run again.
                     items:

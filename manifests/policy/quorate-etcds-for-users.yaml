@@ -27,11 +27,16 @@ spec:
   validations:
   - expression: |-
       request.operation != 'DELETE' || (
-      !oldObject.spec.?deletionProtection.orValue(false)
+      !oldObject.spec.?deletionProtection.orValue(oldObject.?status.?clusterID.hasValue())
+      || has(oldObject.metadata.deletionTimestamp)
       || request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager']
       )
-    message: 'Deleting this Etcd is refused: spec.deletionProtection is set. To delete
-      it, set spec.deletionProtection to false first. (deletion-protection)'
+    message: 'Deleting this Etcd is refused: it is protected, because all its members
+      would stop. To allow the deletion, set spec.deletionProtection to false first.
+      (deletion-protection)'
+    messageExpression: |-
+      'Deleting Etcd %s is refused: it is protected, because all its members would stop. To allow the deletion, first run: kubectl patch -n %s etcds.quorate.dev/%s --type=merge -p \'{"spec":{"deletionProtection":false}}\' (deletion-protection)'.format([
+        oldObject.metadata.name, request.namespace, oldObject.metadata.name])
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (

@@ -17,11 +17,25 @@ spec:
       operations:
       - CREATE
       - UPDATE
+      - DELETE
       resources:
       - talosclusters
       - talosclusters/status
       scope: '*'
   validations:
+  - expression: |-
+      request.operation != 'DELETE' || request.?subResource.orValue('') != '' || (
+      !oldObject.?status.?restoreEpoch.hasValue()
+      || oldObject.metadata.?annotations[?'quorate.dev/allow-delete'] == optional.of('true')
+      || request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager']
+      )
+    message: 'Deleting this TalosCluster is refused: its status records the completed
+      restores, which keeps a recreated TalosOperation from running again. To delete
+      it anyway, annotate it with quorate.dev/allow-delete=true. (cluster-delete-wants-annotation)'
+    messageExpression: |-
+      'Deleting TalosCluster %s is refused: its status records the completed restores, which keeps a recreated TalosOperation from running again. To delete it anyway, first run: kubectl annotate -n %s taloscluster/%s quorate.dev/allow-delete=true (cluster-delete-wants-annotation)'.format([
+        oldObject.metadata.name, request.namespace, oldObject.metadata.name])
+    reason: Forbidden
   - expression: |-
       variables.specControlPlane == null || (
       variables.specControlPlane.count in [1, 3, 5]

@@ -42,7 +42,7 @@ webhooks:
     expression: |-
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
-      || object[?"spec"] != oldObject[?"spec"]
+      || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]
@@ -143,7 +143,7 @@ webhooks:
       request.operation == "DELETE" || !(
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
-      || object[?"spec"] != oldObject[?"spec"]
+      || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]

@@ -295,7 +295,8 @@ var remainingSteps = []string{
 	"Restart each worker's kubelet with talosctl -n WORKER service kubelet restart, and then its kube-proxy and CNI pods, " +
 		"because they have state from before the restore.",
 	"If the cluster has a TalosCluster, recreate it, because it has recorded the previous etcd cluster ID: " +
-		"kubectl -n NAMESPACE get taloscluster NAME -o yaml > taloscluster.yaml && kubectl replace --force -f taloscluster.yaml. " +
+		"kubectl -n NAMESPACE get taloscluster NAME -o yaml > taloscluster.yaml && " +
+		"kubectl annotate -f taloscluster.yaml quorate.dev/allow-delete=true && kubectl replace --force -f taloscluster.yaml. " +
 		"If Quorate's webhook is not back yet, that fails after the deletion. Then repeat kubectl apply -f taloscluster.yaml.",
 	"Take a new backup. Keep the store and the secrets bundle for as long as you may need a safety snapshot.",
 }

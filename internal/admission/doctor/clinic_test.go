@@ -114,11 +114,13 @@ func healthy(t *testing.T) *clinic {
 	for i := range policies {
 		objects = append(objects, served(policies[i]), bindings[i])
 	}
-	policy, binding, err := manifests.LoadProtection()
-	if err != nil {
-		t.Fatal(err)
+	for _, load := range []policyLoader{manifests.LoadProtection, manifests.LoadNamespaceProtection} {
+		policy, binding, err := load()
+		if err != nil {
+			t.Fatal(err)
+		}
+		objects = append(objects, policy, binding)
 	}
-	objects = append(objects, policy, binding)
 	want, live := installed(t, "etcds.quorate.dev")
 	_, machines := installed(t, "talosmachines.quorate.dev")
 	c := &clinic{kube: fake.NewClientset(objects...), extensions: apiextensionsclient.NewClientset(live, machines)}

@@ -126,18 +126,32 @@ func orStandard[T any](value *T, standard T) *T {
 	return ptr.To(standard)
 }
 
-// checkProtection looks for the policy that refuses to delete the CRDs, and compares it and
-// its binding with this version's.
+// checkProtection looks for the policies that refuse to delete the CRDs, and the namespaces of protected Etcds.
 func checkProtection(ctx context.Context, c Config) []Finding {
-	policy, binding, err := manifests.LoadProtection()
+	findings := slices.Concat(
+		checkShippedPolicy(ctx, c, manifests.LoadProtection, "deleting a CRD, which can delete every Etcd"),
+		checkShippedPolicy(ctx, c, manifests.LoadNamespaceProtection, "deleting an Etcd's namespace, which deletes its data"))
+	if len(findings) > 0 {
+		return findings
+	}
+	const protected = "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it"
+	return append([]Finding{{State: OK, Seen: protected}}, checkNamespaceLabel(ctx, c)...)
+}
+
+type policyLoader func() (
+	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
+)
+
+// checkShippedPolicy compares a policy and its binding with this version's. It returns nothing if they match.
+func checkShippedPolicy(ctx context.Context, c Config, load policyLoader, prevented string) []Finding {
+	policy, binding, err := load()
 	if err != nil {
 		return []Finding{{Unknown, err.Error(), "This quorate binary is faulty. Use a different build."}}
 	}
 	name := policy.Name
 	const remedy = "Install it: kubectl apply -k manifests/protection, or helm upgrade."
 	missing := func(what string) Finding {
-		seen := fmt.Sprintf("%s %s is missing, so nothing prevents deleting a CRD, which can delete every Etcd", what, name)
-		return Finding{Failed, seen, remedy}
+		return Finding{Failed, fmt.Sprintf("%s %s is missing, so nothing prevents %s", what, name, prevented), remedy}
 	}
 	admission := c.Kube.AdmissionregistrationV1()
 	live, problem := one(ctx, c, "policy "+name, "get validatingadmissionpolicies.admissionregistration.k8s.io", missing("policy"),
@@ -158,8 +172,7 @@ func checkProtection(ctx context.Context, c Config) []Finding {
 	if len(parts) > 0 {
 		return []Finding{{Failed, fmt.Sprintf("policy %s or its binding differs from this version's in %s", name, list(parts)), remedy}}
 	}
-	const protected = "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it"
-	return append([]Finding{{State: OK, Seen: protected}}, checkNamespaceLabel(ctx, c)...)
+	return nil
 }
 
 // checkNamespaceLabel is for Helm, which creates the namespace without the label that the policy goes by.

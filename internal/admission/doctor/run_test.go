@@ -74,6 +74,9 @@ func TestFaults(t *testing.T) {
 		{"nothing protects the CRDs", "crd-protection", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicies().Delete(ctx, "quorate-protection", metav1.DeleteOptions{})
 		}, Failed, "policy quorate-protection is missing, so nothing prevents deleting a CRD, which can delete every Etcd"},
+		{"nothing protects the Etcds' namespaces", "crd-protection", func(c *clinic) error {
+			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicies().Delete(ctx, "quorate-etcd-namespaces", metav1.DeleteOptions{})
+		}, Failed, "policy quorate-etcd-namespaces is missing, so nothing prevents deleting an Etcd's namespace, which deletes its data"},
 		{"a protection that is not bound", "crd-protection", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings().Delete(ctx, "quorate-protection", metav1.DeleteOptions{})
 		}, Failed, "policy binding quorate-protection is missing, so nothing prevents deleting a CRD, which can delete every Etcd"},

@@ -24,8 +24,8 @@ controller by its user name, which contains the release's namespace.
 {{ regexReplaceAll $header (toString $policy) "" | replace $shipped $own }}
 {{- end }}
 {{- end }}
-{{- range $_, $policy := .Files.Glob "files/protection/*.yaml" }}
 ---
-{{ toString $policy | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}
-{{- end }}
+{{ .Files.Get "files/protection/namespaces.yaml" }}
+---
+{{ .Files.Get "files/protection/policy.yaml" | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}
 {{- end }}

@@ -251,6 +251,6 @@ func (m *members) erase(ctx context.Context, stop func() error, ordinals ...int)
 func (m *members) remove(ctx context.Context, objects ...string) error {
 	m.created = false
 	return m.erase(ctx, func() error {
-		return m.nodes.Run(ctx, "", append([]string{"delete", "--ignore-not-found"}, objects...)...)
+		return m.nodes.DeleteAnyway(ctx, append([]string{"--ignore-not-found"}, objects...)...)
 	}, 0, 1, 2, 3, 4)
 }

@@ -64,8 +64,10 @@ func playMembers(ctx context.Context, w *world.World, tellers []*script.Transcri
 }
 
 func (m *members) prepare(ctx context.Context) error {
+	if err := m.world.DeleteAnyway(ctx, "etcds", "--all", "--all-namespaces"); err != nil {
+		return err
+	}
 	for _, args := range [][]string{
-		{"delete", "etcds", "--all", "--all-namespaces"},
 		{"create", "namespace", plantNamespace},
 		{"-n", plantNamespace, "create", "role", "delete-pods", "--verb=delete", "--resource=pods"},
 		{"-n", plantNamespace, "create", "rolebinding", "delete-pods", "--role=delete-pods", "--user=" + world.AliceUser},

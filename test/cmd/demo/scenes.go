@@ -34,6 +34,14 @@ func (m *members) scenes() []scene {
 			"A client deletes all three pods at the same moment, as a dashboard or Argo CD does. The quorum can spare only one.",
 			"", "one deletion is admitted, two are refused by member-needed, and the deleted pod comes back", m.deleteTogether,
 		},
+		{
+			"A forced apply has a smaller volume, which is refused. kubectl answers that by deleting the Etcd, to create it again.",
+			"kubectl apply --force -f smaller.yaml", "refused by deletion-protection, and the three voters keep running", m.forceApply,
+		},
+		{
+			"An administrator deletes the namespace, which has the volumes: kubectl delete namespace " + plantNamespace,
+			"", "refused by deletion-protection, and the three voters keep running", m.deleteNamespace,
+		},
 		{"Scale out to five members.", "kubectl scale etcd main --replicas=5", "five healthy voters", func(ctx context.Context) error {
 			return errors.Join(m.scale(ctx, 5), m.settled(ctx, 5))
 		}},
@@ -141,6 +149,39 @@ func (m *members) refused(ctx context.Context) error {
 	}
 	m.say(err.Error())
 	return nil
+}
+
+func (m *members) forceApply(ctx context.Context) error {
+	return m.protected(ctx, world.Alice, strings.Replace(manifest, "1Gi", "512Mi", 1), "apply", "--force", "-f", "-")
+}
+
+func (m *members) deleteNamespace(ctx context.Context) error {
+	// After an installation, the API server needs up to 30 seconds to find the kind that the policy reads.
+	err := cluster.UntilStable(ctx, "the namespace's protection", func(ctx context.Context) error {
+		if m.client.CoreV1().Namespaces().Delete(ctx, plantNamespace, metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}) == nil {
+			return errNotYet
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return m.protected(ctx, world.Admin, "", "delete", "namespace", plantNamespace)
+}
+
+// protected runs a command that deletion-protection must refuse.
+func (m *members) protected(ctx context.Context, actor, stdin string, args ...string) error {
+	result, err := m.world.Kubectl(ctx, actor, stdin, args...)
+	if err != nil {
+		return err
+	}
+	refusal, _, isRefused := strings.Cut(result.Stderr, "(deletion-protection)")
+	if !isRefused {
+		return fmt.Errorf("expected a refusal by deletion-protection: %s%s", result.Stdout, result.Stderr)
+	}
+	// kubectl prints the whole patch before the error of an apply.
+	m.say(refusal[strings.LastIndex(refusal, "\n")+1:] + "(deletion-protection)")
+	return m.settled(ctx, 3)
 }
 
 func (m *members) look(ctx context.Context) error {

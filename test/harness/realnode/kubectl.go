@@ -65,6 +65,15 @@ func (c *Cluster) Run(ctx context.Context, stdin string, args ...string) error {
 	return err
 }
 
+// DeleteAnyway runs kubectl delete, and lifts the protection of the Etcds that it is refused for.
+func (c *Cluster) DeleteAnyway(ctx context.Context, args ...string) error {
+	result, err := cluster.DeleteAnyway(ctx, c.Kubectl, append([]string{"delete"}, args...)...)
+	if err == nil && result.Code != 0 {
+		err = fmt.Errorf("kubectl delete: %w: %s", cluster.ErrRefused, result.Stderr)
+	}
+	return err
+}
+
 // Apply applies manifests, given as YAML.
 func (c *Cluster) Apply(ctx context.Context, manifests string) error {
 	return c.Run(ctx, manifests, "apply", "-f", "-")

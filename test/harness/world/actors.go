@@ -53,6 +53,17 @@ func (w *World) Kubectl(ctx context.Context, actor, stdin string, args ...string
 	return w.KubectlInput(ctx, access.Kubeconfig, stdin, args...)
 }
 
+// DeleteAnyway runs kubectl delete as the administrator, who lifts the protection of the Etcds that it is refused for.
+func (w *World) DeleteAnyway(ctx context.Context, args ...string) error {
+	result, err := cluster.DeleteAnyway(ctx, func(ctx context.Context, stdin string, args ...string) (cluster.Result, error) {
+		return w.Kubectl(ctx, Admin, stdin, args...)
+	}, append([]string{"delete"}, args...)...)
+	if err == nil && result.Code != 0 {
+		err = fmt.Errorf("kubectl delete: %w: %s", cluster.ErrRefused, result.Stderr)
+	}
+	return err
+}
+
 // AddActor makes a user known by a short name, with a ClusterRole in every
 // namespace, or without any rights if the role is empty.
 func (w *World) AddActor(ctx context.Context, actor, user, clusterRole string) error {

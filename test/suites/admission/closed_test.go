@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/world"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // TestFailClosed stops the manager. The order of its parts matters: the last one
@@ -24,6 +25,10 @@ func TestFailClosed(t *testing.T) {
 	e := etcd(ns, "main", 3)
 	must(t, as(t, world.Alice).Create(t.Context(), e))
 	doomed := doomedNamespace(t)
+	first := given(t, etcd(namespace(t), "first", 3), script.Idle(3))
+	second := etcd(first.Namespace, "second", 3)
+	second.Spec.AutoRepair = new(false)
+	given(t, second, script.Idle(3))
 	must(t, shared.StopManagers(t.Context()))
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
@@ -37,6 +42,7 @@ func TestFailClosed(t *testing.T) {
 	t.Run("the controller goes on", func(t *testing.T) { testControllerGoesOn(t, e) })
 	t.Run("nothing else is held up", func(t *testing.T) { testOthersUntouched(t, ns) })
 	t.Run("a namespace can go", func(t *testing.T) { testNamespaceGoes(t, doomed) })
+	t.Run("the protection holds, and can be lifted", func(t *testing.T) { testProtectionLifted(t, first, second) })
 	t.Run("the remedy", func(t *testing.T) { testRemedy(t, e) })
 }
 

@@ -141,11 +141,3 @@ func TestComponentRulesSetToWarn(t *testing.T) {
 	setPath(t.Context(), "/gate")
 	await("refused by statefulset-scale")
 }
-
-func TestDeletionProtection(t *testing.T) {
-	e, admin := etcd(namespace(t), "main", 1), as(t, world.Admin)
-	e.Spec.DeletionProtection = true
-	must(t, admin.Create(t.Context(), e))
-	refusedBy(t, admin.Delete(t.Context(), e), []string{"deletion-protection"})
-	kubectl(t, world.Admin, e.Namespace, "", "delete", "namespace", e.Namespace, "--timeout=1m")
-}

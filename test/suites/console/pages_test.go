@@ -105,7 +105,7 @@ func TestLiveUpdates(t *testing.T) {
 	}
 
 	tab.Enter("orders")
-	must(t, admin.Delete(t.Context(), e))
+	must(t, shared.DeleteAnyway(t.Context(), "-n", e.Namespace, "etcd", e.Name))
 	tab.Reads(`"orders" not found`)
 	tab.Audit("trouble")
 }

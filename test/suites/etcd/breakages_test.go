@@ -231,7 +231,7 @@ func TestOversizedEtcdIsReportedAndDeleted(t *testing.T) {
 		}))
 	}
 	await("the diagnosis", func(error) bool { return strings.Contains(describe(e), "ERR_TOO_LARGE") })
-	must(t, admin.Delete(t.Context(), e))
+	must(t, deleteAnyway(t.Context(), e))
 	await("the deletion", apierrors.IsNotFound)
 }
 

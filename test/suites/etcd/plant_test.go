@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -82,6 +83,14 @@ func (p *plant) create(replicas int, change ...func(*v1alpha1.Etcd)) {
 	p.t.Cleanup(p.clear)
 }
 
+// deleteAnyway lifts an Etcd's protection, and deletes it.
+func deleteAnyway(ctx context.Context, e *v1alpha1.Etcd, options ...client.DeleteOption) error {
+	if err := admin.Patch(ctx, e, client.RawPatch(types.MergePatchType, []byte(cluster.Unprotect))); err != nil {
+		return err
+	}
+	return admin.Delete(ctx, e, options...)
+}
+
 // clear ends the Etcd and waits until nothing of it runs: tests share two cores.
 func (p *plant) clear() {
 	if p.t.Failed() {
@@ -90,7 +99,7 @@ func (p *plant) clear() {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: p.name}}
-	if err := client.IgnoreNotFound(admin.Delete(ctx, e)); err != nil {
+	if err := client.IgnoreNotFound(deleteAnyway(ctx, e)); err != nil {
 		p.t.Error(err)
 	}
 	err := cluster.UntilStable(ctx, "the Etcd to end", func(ctx context.Context) error {

@@ -77,7 +77,7 @@ func TestNamespaceIsRecreatedWithoutOwners(t *testing.T) {
 		copyData(p.dataDir(i), filepath.Join(copies, p.pod(i)))
 	}
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: p.ns}}
-	must(t, admin.Delete(t.Context(), ns))
+	p.answered(func(ctx context.Context) error { return admin.Delete(ctx, ns) }) // The API server may still have the Etcd in its cache.
 	p.answered(func(ctx context.Context) error { return admin.Create(ctx, ns.DeepCopy()) })
 
 	for _, o := range objects {
@@ -107,7 +107,7 @@ func TestDeletionThatOrphansTheObjects(t *testing.T) {
 	p.put("before")
 	pods, err := p.pods(t.Context())
 	must(t, err)
-	must(t, admin.Delete(t.Context(), p.get(), client.PropagationPolicy(metav1.DeletePropagationOrphan)))
+	must(t, deleteAnyway(t.Context(), p.get(), client.PropagationPolicy(metav1.DeletePropagationOrphan)))
 	p.answered(func(ctx context.Context) error {
 		return expect(apierrors.IsNotFound(admin.Get(ctx, p.key(), &v1alpha1.Etcd{})))
 	})
@@ -157,6 +157,7 @@ func TestRecreatedStatefulSetLosesItsNativeSidecar(t *testing.T) {
 	p := newPlant(t, 1)
 	old := &appsv1.StatefulSet{}
 	must(t, admin.Get(t.Context(), p.key(), old))
+	p.change(`{"deletionProtection":false}`)
 	for _, o := range []client.Object{p.get(), old.DeepCopy()} {
 		p.answered(func(ctx context.Context) error {
 			return client.IgnoreNotFound(admin.Delete(ctx, o, client.PropagationPolicy(metav1.DeletePropagationOrphan)))

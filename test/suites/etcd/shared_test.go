@@ -153,7 +153,7 @@ func TestJoinedEtcdIsDeleted(t *testing.T) {
 	moved.put("joined")
 	moved.lead(1)
 	writes := source.write()
-	must(t, admin.Delete(t.Context(), moved.get()))
+	must(t, deleteAnyway(t.Context(), moved.get()))
 	must(t, cluster.UntilStable(t.Context(), "the joined Etcd to be gone", moved.absent))
 	source.lists("main-0")
 	source.written = moved.written
@@ -180,7 +180,7 @@ func TestDeletionOfTheDead(t *testing.T) {
 	source.down(0)
 	moved.down(0)
 	before := metav1.Now()
-	must(t, admin.Delete(t.Context(), moved.get()))
+	must(t, deleteAnyway(t.Context(), moved.get()))
 	must(t, cluster.UntilStable(t.Context(), "the joined Etcd to be gone", moved.absent))
 	if waited := metav1.Now().Sub(before.Time).Seconds(); waited < 29 {
 		t.Errorf("gone after %.0f s: members of a shared cluster have 30 s to leave it safely", waited)
@@ -190,7 +190,7 @@ func TestDeletionOfTheDead(t *testing.T) {
 	alone := newPlant(t, 1)
 	alone.down(0)
 	before = metav1.Now()
-	must(t, admin.Delete(t.Context(), alone.get()))
+	must(t, deleteAnyway(t.Context(), alone.get()))
 	must(t, cluster.UntilStable(t.Context(), "the Etcd to be gone", alone.absent))
 	t.Logf("gone after %.0f s", metav1.Now().Sub(before.Time).Seconds())
 	if claims, err := alone.claims(t.Context()); err != nil || len(claims) != 1 {

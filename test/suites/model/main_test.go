@@ -56,10 +56,7 @@ var startKubernetes = sync.OnceValue(func() (err error) {
 		return err
 	}
 	// The controllers would run the Etcd with which the world has probed admission.
-	if _, err := shared.Kubectl(ctx, world.Admin, "", "delete", "etcds,talosetcdbackups,externaletcdbackups", "--all", "--all-namespaces"); err != nil {
-		return err
-	}
-	return nil
+	return shared.DeleteAnyway(ctx, "etcds,talosetcdbackups,externaletcdbackups", "--all", "--all-namespaces")
 })
 
 const storageClass = `apiVersion: storage.k8s.io/v1

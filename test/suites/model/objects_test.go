@@ -78,7 +78,7 @@ func (h *history) tearDown() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	h.disconnect()
-	errs := []error{errorOf(shared.Kubectl(ctx, world.Admin, "", "delete", h.kind.resource+",etcds", "--all", "-n", h.namespace))}
+	errs := []error{shared.DeleteAnyway(ctx, h.kind.resource+",etcds", "--all", "-n", h.namespace)}
 	if !h.sharesManager && manager != nil {
 		errs = append(errs, manager.Stop())
 		manager = nil

@@ -9,6 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
@@ -70,6 +71,7 @@ func (h *history) createEtcd(number int) {
 }
 
 func (h *history) deleteEtcd(name string) {
+	h.kubectl("", "patch", "etcd", name, "--type=merge", "-p", cluster.Unprotect)
 	h.kubectl("", "delete", "etcd", name)
 	h.awaitNoPods(name)
 	h.kubectl("", "delete", "pvc", "-l", "app.kubernetes.io/instance="+name)

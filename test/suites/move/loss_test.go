@@ -78,6 +78,7 @@ func survive(t *testing.T, app *application, survivor, lost *side) {
 		t.Errorf("the survivor's pods have changed from %s to %s", running, now)
 	}
 	lost.kubectl("patch etcd " + lost.Name + ` --type=merge -p '{"spec":{"progressDeadlineSeconds":30}}'`)
+	lost.unprotect()
 	lost.kubectl("delete etcd " + lost.Name + " --wait=false")
 	lost.removeField("additionalAdvertisePeerURLs")
 }

@@ -75,6 +75,7 @@ func (s *side) join() {
 func (s *side) decommission() {
 	s.t.Helper()
 	s.await("no members", reports("Ready=False Decommissioned"))
+	s.unprotect()
 	s.kubectl("delete etcd " + s.Name)
 }
 
@@ -146,6 +147,7 @@ func TestMoveOfTheOldestEtcd(t *testing.T) {
 	source, target := newSidesOf(t, "oldest", "3.5")
 	followManual(source, target, func() {
 		awaitVoters(t, target.with(target.credentials(rootSecret)), replicas)
+		source.unprotect()
 		source.kubectl("delete namespace " + source.Namespace)
 	})
 }
@@ -236,6 +238,7 @@ func TestManualOfCancelingAMove(t *testing.T) {
 	app.wantNoDowntime("half of the join")
 
 	heal := cut(t, source, target)
+	target.unprotect()
 	target.kubectl("delete etcd orders-moved --wait=false")
 	source.wantReport(brokenLink)
 	target.wantReport(brokenLink)

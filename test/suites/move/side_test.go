@@ -67,7 +67,8 @@ func newSide(t *testing.T, kubeContext, namespace, name string) *side {
 			t.Log(s.try(ctx, `set +e; exec 2>&1; kubectl get pods -o wide; kubectl events --for etcd/`+name+`
 kubectl logs -l app.kubernetes.io/name=etcd --all-containers --prefix --ignore-errors --tail=30; true`))
 		}
-		_, err := s.try(ctx, "kubectl delete etcd --all --wait=false")
+		_, err := s.try(ctx, `for etcd in $(kubectl get etcd -o name); do kubectl patch $etcd --type=merge -p '`+cluster.Unprotect+`' || true; done
+kubectl delete etcd --all --wait=false`)
 		must(t, err)
 	})
 	return s
@@ -116,6 +117,12 @@ func (s *side) create(manifest string) {
 	s.t.Helper()
 	manifest = strings.Replace(manifest, "\n  etcd:\n", "\n  pod: {antiAffinity: Preferred}\n  etcd:\n    version: "+s.version+"\n", 1)
 	s.kubectl("apply -f - <<'END'\n" + manifest + "END")
+}
+
+// unprotect allows the deletion of the Etcd and its namespace.
+func (s *side) unprotect() {
+	s.t.Helper()
+	s.kubectl("patch etcd " + s.Name + " --type=merge -p '" + cluster.Unprotect + "'")
 }
 
 func (s *side) removeField(path string) {

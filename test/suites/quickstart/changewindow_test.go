@@ -39,7 +39,7 @@ func TestChangeWindow(t *testing.T) {
 		return run(t, node, prefix+command, isAtNight || strings.Contains(command, "--as=alice") && !isExceptionInForce)
 	})
 
-	const record = `"exception":"protect-orders"`
+	const record = `"exception":"retire-orders"`
 	logs := run(t, node, "kubectl -n quorate-system logs -l app.kubernetes.io/component=webhook --tail=-1 | grep bypassed", false)
 	if strings.Count(logs, record) != 1 || !strings.Contains(logs, `"user":"alice@example.com"`) {
 		t.Errorf("the webhook's log must have one line with %s and the user:\n%s", record, logs)

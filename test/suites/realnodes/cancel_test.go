@@ -95,6 +95,7 @@ func TestDeletionLeavesTheSharedClusterItsQuorum(t *testing.T) {
 			if tc.ofSource {
 				leaves, stays = stays, leaves
 			}
+			kubectl(t, "-n", leaves.Namespace, "patch", "etcd", leaves.Name, "--type=merge", "-p", cluster.Unprotect)
 			w := written(t, stays)
 			began := time.Now()
 			kubectl(t, append([]string{"-n", leaves.Namespace, "delete", "--wait=false"}, strings.Fields(tc.command)...)...)

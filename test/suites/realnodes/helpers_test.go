@@ -44,10 +44,10 @@ func kubectlInput(t *testing.T, stdin string, args ...string) string {
 	return result.Stdout
 }
 
-// kubectlLater is kubectl for a cleanup, when the test's own context has ended.
+// kubectlLater is kubectl for a cleanup, when the test's own context has ended. It lifts the protection of Etcds that it deletes.
 func kubectlLater(t *testing.T, args ...string) {
 	t.Helper()
-	result, err := shared.Kubectl(context.Background(), "", args...)
+	result, err := cluster.DeleteAnyway(context.Background(), shared.Kubectl, args...)
 	if err != nil || result.Code != 0 {
 		t.Errorf("kubectl %s: %v %s", strings.Join(args, " "), err, result.Stderr)
 	}

@@ -71,7 +71,7 @@ func TestMigrationFromBitnami(t *testing.T) {
 	must(t, w.Check(within(t, limit)))
 
 	name := importFrom(t, old)
-	kubectl(t, "delete", "etcd/shop", "--wait=false")
+	must(t, shared.DeleteAnyway(within(t, limit), "etcd/shop", "--wait=false"))
 	kubectlInput(t, `{apiVersion: quorate.dev/v1alpha1, kind: Etcd, metadata: {name: imported}, spec: {replicas: 1,
   etcd: {version: `+version+`, auth: {rootPasswordSecretRef: {name: shop-etcd}}, restoreFrom: {snapshot: `+name+`, `+store+`}}}}`, "apply", "-f", "-")
 	kubectl(t, "patch", "service", "shop-etcd", "-p", `{"spec":{"selector":{"app.kubernetes.io/instance":"imported"}}}`)

@@ -32,7 +32,6 @@ func TestManualOfProduction(t *testing.T) {
 	s := secured{t, realnode.Etcd{Cluster: shared, Namespace: "default", Name: "payments"}}
 	t.Cleanup(func() {
 		kubectlLater(t, "label", "nodes", "--all", corev1.LabelTopologyZone+"-")
-		kubectlLater(t, "patch", "etcd/payments", "--type=merge", "-p", `{"spec": {"deletionProtection": false}}`)
 		kubectlLater(t, "delete", "--wait=false", "-f", sample)
 		kubectlLater(t, "delete", "--ignore-not-found", "secret/own-server", "secret/own-root", "secret/own-peer")
 	})

@@ -270,8 +270,6 @@ spec:
 
 func TestNobodyElseWaitsForTheManager(t *testing.T) {
 	e := ownEtcd(t, "no-manager")
-	admitted(t, e, `patch etcd main --type=merge -p {"spec":{"deletionProtection":true}}`)
-	refused(t, e, "delete etcd main", "deletion-protection")
 	kubectlInput(t, foreignObjects, "-n", e.Namespace, "apply", "-f", "-")
 	scaleManager := func(replicas string) {
 		kubectlLater(t, "-n", "quorate-system", "scale", "deployment/quorate-manager", "deployment/quorate-webhook", "--replicas="+replicas)
@@ -288,7 +286,9 @@ func TestNobodyElseWaitsForTheManager(t *testing.T) {
 	admitted(t, e, "delete pod web-0", "delete pvc web", "scale statefulset web --replicas=2",
 		"drain "+node+" --ignore-daemonsets --delete-emptydir-data --timeout=3m", "uncordon "+node)
 
-	admitted(t, e, "delete namespace "+e.Namespace+" --wait=false")
+	refused(t, e, "delete etcd main", "deletion-protection")
+	refused(t, e, "delete namespace "+e.Namespace+" --wait=false", "deletion-protection")
+	must(t, shared.DeleteAnyway(within(t, limit), "namespace", e.Namespace, "--wait=false"))
 	scaleManager("2")
 	began := time.Now()
 	kubectl(t, "wait", "--for=delete", "namespace/"+e.Namespace, "--timeout=3m")

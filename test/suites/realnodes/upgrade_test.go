@@ -233,7 +233,8 @@ func removeQuorate(t *testing.T) {
 		return
 	}
 	installed(t)
-	kubectl(t, "delete", "etcds,etcdbackups,etcdoperations,externaletcdbackups,talosetcdbackups,talosoperations", "--all", "--all-namespaces")
+	const kinds = "etcds,etcdbackups,etcdoperations,externaletcdbackups,talosetcdbackups,talosoperations"
+	must(t, shared.DeleteAnyway(within(t, limit), kinds, "--all", "--all-namespaces"))
 	kubectl(t, "delete", "pvc", "--all", "--all-namespaces")
 	const word = "quorate.dev/allow-delete=true"
 	for _, crd := range strings.Fields(kubectl(t, "get", "crd", "-o", "name")) {

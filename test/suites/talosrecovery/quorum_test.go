@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -119,6 +120,8 @@ func (s *stage) finishedByHand(t *testing.T, dir string) {
 	c := &v1alpha1.TalosCluster{ObjectMeta: restoreworld.Named(restoreworld.Cluster)}
 	must(t, s.Client.Get(within(t), client.ObjectKeyFromObject(c), c))
 	again := &v1alpha1.TalosCluster{ObjectMeta: restoreworld.Named(restoreworld.Cluster), Spec: c.Spec}
+	allow := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"quorate.dev/allow-delete":"true"}}}`))
+	until(t, "the TalosCluster's annotation", func(ctx context.Context) error { return s.Client.Patch(ctx, c, allow) })
 	until(t, "the TalosCluster's deletion", func(ctx context.Context) error { return client.IgnoreNotFound(s.Client.Delete(ctx, c)) })
 	s.gone(t, c)
 	until(t, "the new TalosCluster", func(ctx context.Context) error { return s.Client.Create(ctx, again) })
