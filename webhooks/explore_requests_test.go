@@ -260,7 +260,7 @@ func (r *replay) stop(d disruption) {
 	}
 	for i := range maxMembers {
 		if r.list.deletedPVCs.has(i) {
-			stop.DeletedPVCs = append(stop.DeletedPVCs, podName(i))
+			stop.LosingVolumes = append(stop.LosingVolumes, podName(i))
 		}
 	}
 	// An unhealthy member needs no reservation.

@@ -46,8 +46,8 @@ const (
 	// ErrVolumesLost means that too few members still have their data for the cluster to
 	// regain quorum.
 	ErrVolumesLost ErrorCode = "ERR_VOLUMES_LOST"
-	// ErrVolumeTerminating means that a voting member's PVC was deleted, and exists only as
-	// long as its pod, or that the volume of such a PVC does not fit the PVC that replaces it.
+	// ErrVolumeTerminating means that a voting member's PVC or PersistentVolume was deleted,
+	// or that its retained volume is gone or does not fit the PVC that replaces the deleted one.
 	ErrVolumeTerminating ErrorCode = "ERR_VOLUME_TERMINATING"
 	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"

@@ -23,9 +23,9 @@ type Stop struct {
 	// Members is the member list that the controller has decided on, and Pods names the pod of each own member, by its ID.
 	Members []guard.Member
 	Pods    map[uint64]string
-	// DeletedPVCs names the pods whose PVCs the controller has known to be Terminating.
-	DeletedPVCs []string
-	Member      uint64
+	// LosingVolumes names the pods whose PVCs or PersistentVolumes the controller has known to be deleted.
+	LosingVolumes []string
+	Member        uint64
 	// Action is Restart or Remove.
 	Action Action
 	// IsEviction is set for a restart that the eviction API reserves itself, if the Etcd has a PDB.
@@ -75,14 +75,22 @@ func (s Stop) obstacle(pods []corev1.Pod, pvcs []corev1.PersistentVolumeClaim, o
 		isDeleted := func(c corev1.PersistentVolumeClaim) bool {
 			return c.Name == "data-"+name && !c.DeletionTimestamp.IsZero()
 		}
+		isLost := func(c corev1.PersistentVolumeClaim) bool {
+			return c.Name == "data-"+name && c.Status.Phase == corev1.ClaimLost
+		}
+		isKnown := slices.Contains(s.LosingVolumes, name)
 		switch at := slices.IndexFunc(open, func(r cel.Reservation) bool { return r.Member == name }); {
 		case at >= 0:
 			causes = append(causes, open[at].Description)
 		case !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == name && s.isServing(&p, now) }):
 			causes = append(causes, "Pod "+name+" is stopping or not ready.")
-		// An eviction waits as the PDB would make it. Other stops may be what replaces the members with the known PVCs.
-		case slices.ContainsFunc(pvcs, isDeleted) && (s.IsEviction || !slices.Contains(s.DeletedPVCs, name)):
+		// An eviction waits as the PDB would make it. Other stops may be what replaces the members with the known volumes.
+		case isKnown && !s.IsEviction:
+			continue
+		case slices.ContainsFunc(pvcs, isDeleted):
 			causes = append(causes, "PVC data-"+name+" is Terminating.")
+		case isKnown || slices.ContainsFunc(pvcs, isLost):
+			causes = append(causes, "The PersistentVolume of PVC data-"+name+" was deleted.")
 		default:
 			continue
 		}

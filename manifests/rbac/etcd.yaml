@@ -52,7 +52,7 @@ rules:
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
   verbs: [get, create, patch, delete]
-# Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
+# Label the members' volumes for admission. Retain a volume while its data is needed, and bind it to a new PVC.
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, list, patch]

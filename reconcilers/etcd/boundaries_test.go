@@ -233,7 +233,7 @@ func TestWhenAMemberWithATerminatingPVCIsRemoved(t *testing.T) {
 		"a dispute":              {given(pvcDeleted(1), inDispute), ""},
 		"its data was chosen":    {given(pvcDeleted(1), dataChosen(1)), ""},
 		"other data was chosen":  {given(pvcDeleted(1), dataChosen(0)), "remove main-1"},
-	}.check(t, func(l *life, f *features) string { return l.effectsOf(f.membership.ReplaceTerminating) })
+	}.check(t, func(l *life, f *features) string { return l.effectsOf(f.membership.ReplaceDeletedVolumes) })
 }
 
 func TestWhenALostMemberIsReplaced(t *testing.T) {

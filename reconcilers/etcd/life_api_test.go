@@ -234,7 +234,7 @@ func (s *apiStore) Update(_ context.Context, o client.Object, _ ...client.Update
 	return err
 }
 
-// Patch changes finalizers, annotations, the data of a Secret, the size of a PVC and the spec of a PersistentVolume.
+// Patch changes finalizers, annotations, the data of a Secret, the size of a PVC and the labels and spec of a PersistentVolume.
 // For a pod it is always a dry run.
 func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
 	if pod, ok := o.(*corev1.Pod); ok {
@@ -263,6 +263,7 @@ func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _
 			return apierrors.NewForbidden(corev1.Resource("persistentvolumes"), volume.Name, errors.New("the role lacks this verb"))
 		}
 		have.(*corev1.PersistentVolume).Spec = *volume.Spec.DeepCopy()
+		have.SetLabels(maps.Clone(volume.Labels))
 	}
 	if set, ok := o.(*appsv1.StatefulSet); ok {
 		have.(*appsv1.StatefulSet).Spec.Replicas = set.Spec.Replicas

@@ -40,6 +40,9 @@ func (l *life) kubernetes() {
 	for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
 		if !claim.DeletionTimestamp.IsZero() && one[*corev1.Pod](l.apiStore, strings.TrimPrefix(claim.Name, "data-")) == nil {
 			delete(l.apiStore.objects, keyOf(claim, claim.Name))
+			if l.isVolumeTerminating(claim) {
+				l.drop(one[*corev1.PersistentVolume](l.apiStore, claim.Spec.VolumeName))
+			}
 		}
 	}
 	if set := one[*appsv1.StatefulSet](l.apiStore, "main"); set != nil && set.DeletionTimestamp.IsZero() && l.setOwner(set) {
@@ -61,6 +64,11 @@ func (l *life) kubernetes() {
 	for _, pod := range l.memberPods() {
 		l.probe(pod)
 	}
+}
+
+func (l *life) isVolumeTerminating(claim *corev1.PersistentVolumeClaim) bool {
+	volume := one[*corev1.PersistentVolume](l.apiStore, claim.Spec.VolumeName)
+	return volume != nil && !volume.DeletionTimestamp.IsZero()
 }
 
 func (l *life) memberPods() []*corev1.Pod {
@@ -127,7 +135,11 @@ func (l *life) schedule() {
 // run lets a pod get on: scheduling, the agent's verdict, etcd.
 func (l *life) run(pod *corev1.Pod) {
 	claim := l.claim(l.ordinal(pod.Name))
-	if claim.Status.Phase != corev1.ClaimBound {
+	hasMounted := len(pod.Status.InitContainerStatuses) > 0
+	if l.isVolumeTerminating(claim) && !hasMounted { // The CSI attacher refuses the volume.
+		return
+	}
+	if claim.Status.Phase != corev1.ClaimBound && !hasMounted {
 		setPod(l, pod, func(s *corev1.PodStatus) {
 			s.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims."}}
 		})

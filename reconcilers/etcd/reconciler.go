@@ -100,6 +100,7 @@ func (f *features) steps() []holdableStep {
 		// Record the intent. These steps do not need the Etcd's own members, so an outage does not stop them.
 		step("begin", f.status.Begin),                                     // Any later write includes lastOperation.
 		step("read objects", f.observe.ReadObjects),                       // Pods are read before the member list.
+		step("label volumes", f.volumes.LabelVolumes),                     // Until then, admission lets anybody delete them.
 		step("hold reverted change", f.reverted.HoldUnfinishedChange),     // Any write of the Etcd would hide its age.
 		step("add finalizer", f.addFinalizer),                             // No member may exist without it.
 		step("adopt orphans", f.adoption.AdoptOrphans),                    // They have the defaults of the earlier Etcd.
@@ -136,7 +137,7 @@ func (f *features) steps() []holdableStep {
 		step("confirm removals", f.membership.ConfirmRemovals).despiteHold(),        // Scale-ins and replacements both wait for it.
 		step("scale in", f.membership.ScaleIn),                                      // Members leave etcd before their pods stop.
 		step("hold hibernation", f.membership.HoldHibernation).despiteHold(),        // Sync would stop all pods.
-		step("replace terminating", f.membership.ReplaceTerminating),                // The PDB must count the member that leaves.
+		step("replace deleted volumes", f.membership.ReplaceDeletedVolumes),         // The PDB must count the member that leaves.
 		step("free nodes", f.workload.FreeNodesForVoters).despiteHold(),             // Sync then removes the preempted ordinals.
 		step("delete unbound PVCs", f.storage.DeleteStaleUnboundPVCs).despiteHold(), // Timestamps cannot tell them from a new StatefulSet's.
 		step("sync authentication", f.access.SyncAuthentication).despiteHold(),      // A restored cluster has no users until then.
@@ -200,6 +201,7 @@ func (f *features) pausedSteps() cycle.Steps {
 	return cycle.Steps{
 		{"begin", f.status.Begin},
 		{"read objects", f.observe.ReadObjects},
+		{"label volumes", f.volumes.LabelVolumes},
 		{"hold reverted change", f.reverted.HoldUnfinishedChange},
 		{"read CAs", f.observe.ReadTrustedCAs},
 		{"read members", f.observe.ReadMembers},
@@ -238,6 +240,7 @@ func (f *features) statusSteps() cycle.Steps {
 		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.
 		{"record space", f.maintenance.RecordSpace},                   // Admission needs the volume size by the time the Etcd is Ready.
 		{"record room", f.room.Record},                                // It measures again once that size has changed.
+		{"report unprotected", f.volumes.ReportUnprotected},           // It must not hide an outage.
 		{"report overwrite", f.integrity.ReportOverwrite},             // Any other failure is more urgent.
 		{"report saved versions", f.snapshots.ReportSavedVersions},    // It ends with the acknowledgement.
 		{"report outdated data", f.origin.ReportOutdated},

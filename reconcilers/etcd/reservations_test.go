@@ -99,12 +99,26 @@ func TestRollingUpdateWithoutPDBWaitsForTheReplacementOfADeletedPVC(t *testing.T
 	l.mustDelete(l.claim(0))
 	l.mustChange(newGate(t), edits.Label("example.com/team"))
 	stop := reservation.Stop{Etcd: l.etcd(), Members: l.members(), Member: l.seat(1).ID, Action: reservation.Restart, IsEviction: true}
-	stop.Pods, stop.DeletedPVCs = map[uint64]string{l.seat(0).ID: "main-0", l.seat(1).ID: "main-1"}, []string{"main-0"}
+	stop.Pods, stop.LosingVolumes = map[uint64]string{l.seat(0).ID: "main-0", l.seat(1).ID: "main-1"}, []string{"main-0"}
 	book, _, _ := l.record()
 	if got, err := book.ReserveStop(t.Context(), stop, l.clock.Now()); got != "PVC data-main-0 is Terminating." || err != nil {
 		t.Errorf("got the obstacle %q and the error %v, want the Terminating PVC", got, err)
 	}
 	l.wantNewVolumes()
+}
+
+func TestEvictionWithoutPDBWaitsForADeletedPersistentVolume(t *testing.T) {
+	l := lifeWithoutPDB(t)
+	book, _, _ := l.record()
+	stop := reservation.Stop{Etcd: l.etcd(), Members: l.members(), Member: l.seat(1).ID, Action: reservation.Restart, IsEviction: true}
+	stop.Pods = map[uint64]string{l.seat(0).ID: "main-0", l.seat(1).ID: "main-1"}
+	for phase, known := range map[corev1.PersistentVolumeClaimPhase][]string{corev1.ClaimBound: {"main-0"}, corev1.ClaimLost: nil} {
+		l.claim(0).Status.Phase, stop.LosingVolumes = phase, known
+		const want = "The PersistentVolume of PVC data-main-0 was deleted."
+		if got, err := book.ReserveStop(t.Context(), stop, l.clock.Now()); got != want || err != nil {
+			t.Errorf("with a %s PVC, got the obstacle %q and the error %v, want %q", phase, got, err, want)
+		}
+	}
 }
 
 func TestRefusedRestartRenewsNoReservation(t *testing.T) {

@@ -27,12 +27,13 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 36
+    minutes: 38
     alone:
       TestBackUpAControlPlane: 12
       TestBesideAPolicyEngine: 10
       TestDeadPodsCanBeDeletedBesideANewPod: 5
       TestDeadPodsThatSayReadyCanBeDeleted: 5
+      TestDeletedPersistentVolumesAreRecreated: 5
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestDrainsWaitDuringADispute: 9
       TestHighUserIDs: 4
@@ -47,6 +48,7 @@ packages:
       TestRestoreFromAnUnreachableStoreStopsNothing: 7
       TestRestoreAfterAllVolumesAreDestroyed: 6
       TestPasswordAndCAAreRotated: 12
+      TestPersistentVolumesAreDeleted: 5
       TestPodsStayProtectedWhileTheManagerIsCutOff: 5
       TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
       TestRandomCommands: 12

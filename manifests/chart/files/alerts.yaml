@@ -31,7 +31,7 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a deleted PVC, whose data will be lost when its pod stops.
+      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a deleted PVC or PersistentVolume, whose data may be lost when its pod stops.
       runbook: Do not delete this Etcd's pods or drain their nodes. ERR_VOLUME_TERMINATING in status.lastErrors reports whether Quorate can replace the member automatically.
       command: *etcd
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/protection.md#if-a-pvc-is-deleted-anyway

@@ -45,7 +45,7 @@
   verbs: [get, create, patch, delete]
 {{- end }}
 {{- define "quorate.etcd.cluster" }}
-# Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
+# Label the members' volumes for admission. Retain a volume while its data is needed, and bind it to a new PVC.
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, list, patch]

@@ -5,7 +5,7 @@
 //   - Nothing is destroyed during a restore of the Kubernetes cluster.
 //   - A reconcile takes at most one action, because what it observed is out of date afterwards. An
 //     action may be several calls, such as deleting a PVC and its pod.
-//   - No pod is stopped whose Terminating PVC holds data that is still needed.
+//   - No pod is stopped whose deleted PVC or PersistentVolume holds data that is still needed.
 //   - No healthy pod is stopped, and no healthy member replaced, unless its successor can start.
 //   - While the members have different data, none that may have the only good copy is restarted or removed.
 //   - No voter is restarted that a shared cluster needs, even if only because the other side may evict a pod.
@@ -37,7 +37,7 @@ import (
 
 var (
 	errSecondAction = errors.New("this reconcile has already taken a destructive action")
-	errDataNeeded   = errors.New("its PVC is Terminating, and holds data that is still needed")
+	errDataNeeded   = errors.New("its PVC or its PersistentVolume was deleted, and holds data that is still needed")
 )
 
 // Conn has the destructive calls of a connection to etcd.

@@ -49,8 +49,8 @@ func (a *Actor) reserve(ctx context.Context, m guard.Member, action string, stop
 	}
 	s := a.state
 	stop.Etcd, stop.Members, stop.Member, stop.Pods = s.Etcd, s.View.Members, m.ID, podsByID(s)
-	for _, ordinal := range s.TerminatingVoters() {
-		stop.DeletedPVCs = append(stop.DeletedPVCs, s.Names.Pod(ordinal))
+	for _, ordinal := range s.VotersLosingVolumes() {
+		stop.LosingVolumes = append(stop.LosingVolumes, s.Names.Pod(ordinal))
 	}
 	obstacle, err := "", reservation.ErrConflict
 	for attempt := 0; attempt < maxAttempts && errors.Is(err, reservation.ErrConflict); attempt++ {

@@ -92,7 +92,12 @@ func (a *Actor) CheckRestart(ctx context.Context, pod *corev1.Pod) error {
 // CheckRemoval is CheckRestart for a member that would join again with a new volume. RemoveMember calls it.
 func (a *Actor) CheckRemoval(ctx context.Context, m guard.Member) error {
 	for ordinal := range a.state.Replicas() {
-		if own, listed := a.state.Member(ordinal); listed && own.ID == m.ID {
+		switch own, listed := a.state.Member(ordinal); {
+		case !listed || own.ID != m.ID:
+		case !m.Learner && !isInService(a.state, ordinal) && a.state.HasDeletedVolume(ordinal):
+			// Until it is removed, this member can still return with its data if somebody recreates the PersistentVolume.
+			return a.report(a.successorObstacle(ctx, "replace member "+m.Label(), ordinal, true))
+		default:
 			return a.report(a.obstacle(ctx, "replace member "+m.Label(), ordinal, true))
 		}
 	}
@@ -115,6 +120,11 @@ func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVol
 	if m, listed := s.Member(ordinal); listed && disputeObstacle(s, action, m) != nil {
 		return disputeObstacle(s, action, m)
 	}
+	return a.successorObstacle(ctx, action, ordinal, newVolume)
+}
+
+func (a *Actor) successorObstacle(ctx context.Context, action string, ordinal int, newVolume bool) *Obstacle {
+	s := a.state
 	if !wantsSuccessors(s) {
 		return nil
 	}
@@ -123,7 +133,11 @@ func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVol
 	}
 	next := successor.Of(s.Names, s.Set, ordinal)
 	next.NewVolume = newVolume
-	return a.check(action, "", func() error { return a.clients.Successors.Check(ctx, []*corev1.Pod{s.Pod(ordinal)}, next) })
+	var stopping []*corev1.Pod
+	if pod := s.Pod(ordinal); pod != nil {
+		stopping = append(stopping, pod)
+	}
+	return a.check(action, "", func() error { return a.clients.Successors.Check(ctx, stopping, next) })
 }
 
 // StopAllObstacle returns an obstacle if the members must not all be stopped now. The seed pod has to

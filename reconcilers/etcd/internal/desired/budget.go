@@ -91,16 +91,16 @@ func availablePods(s *state.Observed) (count int) {
 }
 
 // unreliablePods counts the available pods that the quorum cannot rely on, because their members
-// are down, have wrong data, or are being replaced or removed. It leaves out a pod for which the deletion of its PVC
+// are down, have wrong data, or are being replaced or removed. It leaves out a pod for which the deletion of its volume
 // has left a reservation in the PDB, because the budget would pay for that pod twice.
 func unreliablePods(s *state.Observed) (count int) {
 	for i := range render.MaxOrdinals {
-		if !conditions.IsPodAvailable(s.Pod(i)) || s.HasTerminatingPVC(i) && slices.Contains(s.Disrupted, s.Names.Pod(i)) {
+		if !conditions.IsPodAvailable(s.Pod(i)) || s.IsLosingVolume(i) && slices.Contains(s.Disrupted, s.Names.Pod(i)) {
 			continue
 		}
 		m, listed := s.Member(i)
 		intended := slices.ContainsFunc(s.Etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == etcdclient.FormatID(m.ID) })
-		if s.HasTerminatingPVC(i) || s.View != nil && (!listed || intended || !m.Healthy || s.IsCorrupt(m)) {
+		if s.IsLosingVolume(i) || s.View != nil && (!listed || intended || !m.Healthy || s.IsCorrupt(m)) {
 			count++
 		}
 	}

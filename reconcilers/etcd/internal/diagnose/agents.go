@@ -175,7 +175,7 @@ func restartHold(s *state.Observed, ordinal int) string {
 		return "Do not restart the pod yet, because " + state.SharedClusterRisk
 	}
 	if names := awaitedVoters(s, ordinal); len(names) > 0 {
-		return "Do not restart the pod yet, because these members have an unready pod, or a Terminating pod or PVC: " +
+		return "Do not restart the pod yet, because these members have an unready pod, a Terminating pod or a deleted volume: " +
 			strings.Join(names, ", ")
 	}
 	return ""
@@ -188,7 +188,7 @@ func awaitedVoters(s *state.Observed, ordinal int) (names []string) {
 		return nil
 	}
 	for i := range s.SetReplicas() {
-		isAvailable := conditions.IsPodAvailable(s.Pod(i)) && !s.HasTerminatingPVC(i)
+		isAvailable := conditions.IsPodAvailable(s.Pod(i)) && !s.IsLosingVolume(i)
 		if m, _ := s.Member(i); i != ordinal && m.Healthy && !m.Learner && !isAvailable {
 			names = append(names, s.Names.Pod(i))
 		}

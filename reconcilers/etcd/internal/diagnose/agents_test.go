@@ -141,7 +141,7 @@ func TestMigrationSourceGetsRemediesUntilItsMembersLeave(t *testing.T) {
 func TestTerminatingPVCAsksToCancelADowngrade(t *testing.T) {
 	s := migrationSource()
 	s.View.Members, s.Etcd.Status.Downgrade = s.View.Members[:3], "3.5"
-	if got := conditions.Describe(TerminatingPVCs(s)); !strings.Contains(got, "Cancel the downgrade") {
+	if got := conditions.Describe(DeletedVolumes(s, false)); !strings.Contains(got, "Cancel the downgrade") {
 		t.Errorf("got %q, want the advice to cancel the downgrade", got)
 	}
 }
@@ -158,7 +158,7 @@ func TestReplacementIsNotAdvisedToAMigrationSource(t *testing.T) {
 		{"wrong voters", func(s *state.Observed, i int) string { return describeSteps(votersRemedy(s, i)) }, command},
 		{"a damaged disk", func(s *state.Observed, i int) string { return describeSteps(CrashingMember(s, i).Steps) }, command},
 		{"a copied volume", copiedVolumeRemedy, command},
-		{"a Terminating PVC", func(s *state.Observed, _ int) string { return conditions.Describe(TerminatingPVCs(s)) },
+		{"a Terminating PVC", func(s *state.Observed, _ int) string { return conditions.Describe(DeletedVolumes(s, false)) },
 			"Quorate replaces these members"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

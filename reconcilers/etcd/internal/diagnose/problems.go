@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -29,8 +30,11 @@ func PodProblem(s *state.Observed, pod *corev1.Pod) Finding {
 	if !pod.DeletionTimestamp.IsZero() {
 		return Finding{Text: "pod is terminating"}
 	}
+	if f := deletedVolumeProblem(s, pod); f.Text != "" {
+		return f
+	}
 	if rejected := Unschedulable(pod); rejected != nil {
-		return Finding{"pod cannot be scheduled: " + rejected.Message, do(schedulingRemedy(s, pod))}
+		return schedulingProblem(s, pod, rejected.Message)
 	}
 	if result := AgentResult(pod); result.Text != "" {
 		return Finding{WithoutIDs(result.Text), agentRemedy(s, pod, result.Cause)}
@@ -55,12 +59,29 @@ func PodProblem(s *state.Observed, pod *corev1.Pod) Finding {
 	return Finding{}
 }
 
+// schedulingProblem names the node of a local volume, which the scheduler's message does not.
+func schedulingProblem(s *state.Observed, pod *corev1.Pod, message string) Finding {
+	const text = "pod cannot be scheduled: "
+	switch node := s.VolumeNodes[pod.Name]; {
+	case node.IsCordoned:
+		return Finding{text + "its volume is on node " + node.Name + ", which is cordoned", steps{{
+			Text:    "No other node can mount the volume. Do not delete the PVC, and uncordon node " + node.Name + " when it can run pods again",
+			Command: shell.Command("kubectl", "uncordon", node.Name),
+		}}}
+	case node.Name != "":
+		return Finding{text + "its volume is on node " + node.Name + ": " + message, do(schedulingRemedy(s, pod))}
+	}
+	return Finding{text + message, do(schedulingRemedy(s, pod))}
+}
+
 func schedulingRemedy(s *state.Observed, pod *corev1.Pod) string {
 	if awaitsVolume(s, pod) {
 		return provisioningRemedy(s, pod)
 	}
 	remedy := "Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage"
-	if slices.Contains(s.Mountable, pod.Name) {
+	if node := s.VolumeNodes[pod.Name].Name; node != "" {
+		remedy = "No other node can mount the volume. Check that node " + node + " is ready, has room, and matches spec.pod despite its taints"
+	} else if slices.Contains(s.Mountable, pod.Name) {
 		remedy = "A ready node can still mount the volume, so do not delete the PVC, and uncordon that node if it is cordoned. " + remedy
 	}
 	if requests := resourcesOf(pod, render.EtcdContainer).Requests; len(requests) > 0 && lacksCapacity(pod) {
@@ -114,7 +135,7 @@ func memberProblem(s *state.Observed, pod *corev1.Pod) Finding {
 	if !pod.DeletionTimestamp.IsZero() || pod.Status.Phase == corev1.PodFailed {
 		return PodProblem(s, pod)
 	}
-	for _, f := range []Finding{memoryProblem(s, pod), startObstacle(s, pod), unboundProblem(s, pod), agentWait(s, pod)} {
+	for _, f := range []Finding{deletedVolumeProblem(s, pod), memoryProblem(s, pod), startObstacle(s, pod), unboundProblem(s, pod), agentWait(s, pod)} {
 		if f.Text != "" {
 			return f
 		}

@@ -50,7 +50,7 @@ func FindQuorumRemedy(s *state.Observed) QuorumRemedy {
 		return QuorumRemedy{}
 	}
 	r := QuorumRemedy{losses: countLosses(s), resort: runOperation, etcd: s.Etcd}
-	r.operation = recoveryOf(s, slices.Concat(r.gone, r.removed))
+	r.operation = recoveryOf(s, slices.Concat(r.gone, r.withoutVolume, r.removed))
 	spec := &r.operation.Spec
 	if canRegainQuorum(s.Etcd, *spec) {
 		// A crashing member may have the newest log, so it is excluded only if nothing else helps.
@@ -109,6 +109,8 @@ type losses struct {
 	crashing, intact []string
 	// unscheduled are those of gone that have no node.
 	unscheduled []string
+	// withoutVolume have a Lost PVC, and a pod that cannot be scheduled for that reason.
+	withoutVolume []string
 	// damaged have an unreadable log. unverified are those of them that a person can allow to start.
 	damaged, unverified []string
 	// removed were taken out of a shared cluster by its other side, and their agents have ended.
@@ -121,7 +123,7 @@ func countLosses(s *state.Observed) (l losses) {
 	hasSurvivor := slices.ContainsFunc(s.Etcd.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State == v1alpha1.DiskLog })
 	for _, d := range s.Etcd.Status.Disks {
 		ordinal, _ := s.Names.Ordinal(d.Name)
-		isRetained := slices.ContainsFunc(s.Etcd.Status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool { return v.Member == d.Name })
+		isRetained := slices.ContainsFunc(s.AwaitedVolumes(), func(v v1alpha1.RetainedVolume) bool { return v.Member == d.Name })
 		switch pod := s.Pod(ordinal); {
 		case s.IsShared() && isRemoved(s, ordinal):
 			l.removed = append(l.removed, d.Name)
@@ -140,6 +142,8 @@ func countLosses(s *state.Observed) (l losses) {
 			if !slices.Contains(l.nodes, pod.Spec.NodeName) {
 				l.nodes = append(l.nodes, pod.Spec.NodeName)
 			}
+		case s.HasLostPVC(ordinal) && Unschedulable(pod) != nil:
+			l.withoutVolume = append(l.withoutVolume, d.Name)
 		case slices.Contains(s.Mountable, d.Name),
 			!hasSurvivor && lacksCapacity(pod) && !strings.Contains(strings.ToLower(Unschedulable(pod).Message), "volume"):
 			l.silent = append(l.silent, d.Name)

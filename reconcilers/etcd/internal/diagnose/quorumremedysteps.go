@@ -48,6 +48,8 @@ func (r QuorumRemedy) firstSteps() (out steps) {
 		add(r.crashing, "Continue only if the logs show that the data of %s is damaged")
 	}
 	add(r.unscheduled, "Nothing is lost if the pods of %s can be scheduled, for example by uncordoning or adding nodes")
+	add(r.withoutVolume, "Nothing is lost if the storage of %s still exists, and you create their PersistentVolumes again as %s describes",
+		v1alpha1.ErrVolumeTerminating)
 	if foreign := r.operation.Spec.WithoutForeign; len(foreign) > 0 {
 		out = append(out, do("Nothing is lost if the other side's members return: "+guard.DescribeForeign(r.etcd, foreign),
 			"If they will not return, make sure that they are powered off, because Quorate cannot tell a lost side from a broken link")...)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -33,33 +32,6 @@ func LostVolumes(s *state.Observed) v1alpha1.Problem {
 	}
 	cause := "The data of " + strings.Join(lost, ", ") + " is lost, so the cluster cannot regain its quorum."
 	return FindQuorumRemedy(s).AddTo(v1alpha1.Problem{Cause: cause})
-}
-
-// TerminatingPVCs names the Terminating PVCs of voters, and says what happens next.
-func TerminatingPVCs(s *state.Observed) v1alpha1.Problem {
-	var names []string
-	for _, i := range s.TerminatingVoters() {
-		names = append(names, s.Names.PVC(i))
-	}
-	var command string
-	next := "Quorate replaces these members one at a time, whenever all other members are healthy and no scale-out is in progress."
-	switch {
-	case s.View == nil || s.IsReplacingCluster():
-		next = "Members cannot be replaced without a quorum. Quorate retains the PersistentVolumes that hold data, so a recovery can use them."
-	case s.Replicas() == 0:
-		next = fmt.Sprintf("To have these members replaced before the Etcd hibernates, set spec.replicas back to %d.", s.Recorded().Size())
-	case s.IsMigrationSource():
-		next = sourceReplacesNoMember
-	case s.Etcd.Status.Downgrade != "":
-		next = "No member can join during a downgrade. Cancel the downgrade by setting the newer version again, and Quorate replaces them."
-	case guard.CountOf(s.View.Members).Voters == 1 && !s.IsScalingOut():
-		next = "The only member cannot be replaced. Add members, and Quorate replaces it"
-		command = shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, "--replicas=3")
-	}
-	return v1alpha1.Problem{
-		Cause: "These PVCs are Terminating, and are deleted when their pods stop: " + strings.Join(names, ", ") + ".",
-		Steps: steps{{Text: "Do not delete those pods"}, {Text: next, Command: command}},
-	}
 }
 
 // IsExpansionUnsupported reports whether a PVC was not expanded because of its StorageClass. A

@@ -45,7 +45,7 @@ var gaugeHelp = map[string]string{
 	"unhealthy_members":                    "Number of unhealthy members.",
 	"blocked":                              "Whether the Etcd is Stalled or has entries in status.lastErrors (1) or not (0).",
 	"needs_recovery":                       "Whether the Etcd has lost too many volumes to regain its quorum (1) or not (0).",
-	"terminating_volumes":                  "Number of voters whose PVC is Terminating and will be deleted when their pod stops.",
+	"terminating_volumes":                  "Number of voters whose PVC or PersistentVolume was deleted, so that they cannot restart with their data.",
 	"data_disputed":                        "Whether the members have different data that no majority decides, so that drains wait (1), or not (0).",
 	"data_overwritten":                     "Whether a version of disputed data was overwritten and nobody has acknowledged that (1), or not (0).",
 	"alarms":                               "Number of members that have raised an alarm.",
@@ -183,8 +183,8 @@ func (m *Metrics) ObserveCertificates(o client.Object, first time.Time, expiring
 	}
 }
 
-// ObserveTerminatingPVCs records how many voters have a Terminating PVC.
-func (m *Metrics) ObserveTerminatingPVCs(o client.Object, count int) {
+// ObserveDeletedVolumes records how many voters have a deleted PVC or PersistentVolume.
+func (m *Metrics) ObserveDeletedVolumes(o client.Object, count int) {
 	m.set(o, map[string]int64{"terminating_volumes": int64(count)})
 }
 

@@ -32,6 +32,7 @@ var (
 func (o *Observer) ReadMembers(ctx context.Context) error {
 	s := o.State
 	o.readReasons(ctx)
+	o.readMountable(ctx)
 	// Members also run while the StatefulSet is being recreated, and so do those of the source.
 	orphaned := s.Set == nil && s.HasFormed() && s.Replicas() > 0 && (len(s.Pods) > 0 || len(s.Etcd.Status.SourceEndpoints) > 0)
 	isLeaving := s.DeletedAt() != nil && s.IsShared() // A member may have joined while its pod was being stopped.

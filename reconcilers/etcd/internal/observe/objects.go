@@ -41,7 +41,7 @@ type Observer struct {
 	certificatesRead bool
 }
 
-// ReadObjects reads the StatefulSet, the pods and the PVCs. It must run before ReadMembers, so that
+// ReadObjects reads the StatefulSet, the pods, the PVCs and their volumes. It must run before ReadMembers, so that
 // a pod whose agent has finished is certain to be in the member list.
 func (o *Observer) ReadObjects(ctx context.Context) (err error) {
 	o.State.Set, err = o.LiveStatefulSet(ctx)
@@ -54,6 +54,7 @@ func (o *Observer) ReadObjects(ctx context.Context) (err error) {
 	if err := ReadPods(ctx, o.Cache, o.State); err != nil {
 		return err
 	}
+	o.readVolumes(ctx)
 	o.readPodCreationFailure(ctx)
 	return nil
 }
@@ -79,7 +80,7 @@ func (o *Observer) RefreshPods(ctx context.Context) error { return ReadPods(ctx,
 func (o *Observer) ReadDisrupted(ctx context.Context) {
 	s, pdb := o.State, &policyv1.PodDisruptionBudget{}
 	s.Disrupted = nil
-	if len(s.TerminatingVoters()) == 0 || o.Live.Get(ctx, client.ObjectKeyFromObject(s.Etcd), pdb) != nil {
+	if len(s.VotersLosingVolumes()) == 0 || o.Live.Get(ctx, client.ObjectKeyFromObject(s.Etcd), pdb) != nil {
 		return
 	}
 	if s.Disrupted = reservation.Counted(pdb, s.Clock.Now()); len(s.Disrupted) > 0 {

@@ -38,7 +38,11 @@ type Observed struct {
 	Set  *appsv1.StatefulSet
 	Pods []corev1.Pod
 	PVCs []corev1.PersistentVolumeClaim
-	// Disrupted names the pods that the PDB's status already takes for disrupted. It is read only while a PVC is Terminating.
+	// Volumes has the PersistentVolumes of the members' PVCs and of status.retainedVolumes, by name. One that does not exist
+	// is nil. One that could not be read has no entry, and VolumesErr says why.
+	Volumes    map[string]*corev1.PersistentVolume
+	VolumesErr error
+	// Disrupted names the pods that the PDB's status already takes for disrupted. It is read only while a voter is losing its volume.
 	Disrupted []string
 	// PodCreationFailure is why the StatefulSet controller cannot create a missing pod.
 	PodCreationFailure string
@@ -64,8 +68,10 @@ type Observed struct {
 	RestoreFlags    []string
 	RestoreObstacle string
 	// Mountable names the unschedulable pods whose volume can be mounted on a ready node that would take them,
-	// apart from a cordon or a lack of room. It is read only with status.disks.
+	// apart from a cordon or a lack of room.
 	Mountable []string
+	// VolumeNodes has the Node of each unschedulable pod's local volume, by the pod's name, if that Node exists.
+	VolumeNodes map[string]VolumeNode
 	// Space is what package maintenance has noted for the diagnosis of NOSPACE.
 	Space *SpaceNotes
 }
@@ -74,6 +80,12 @@ type Observed struct {
 type Certificate struct {
 	Secret render.TLSSecret
 	Chain  []*x509.Certificate
+}
+
+// VolumeNode is the only Node that can mount a volume.
+type VolumeNode struct {
+	Name       string
+	IsCordoned bool
 }
 
 // SpaceNotes has sentences on what has last failed to free space, and on what fills the database.

@@ -56,7 +56,7 @@ type Outcome struct {
 	ExpansionErrors map[string]error
 
 	// ChangesHeld skips every later step that the list of steps does not exempt, and keeps the size and the
-	// etcd release as they are. A pending snapshot, an EtcdOperation or a Terminating PVC sets it.
+	// etcd release as they are. A pending snapshot, an EtcdOperation or a deleted volume sets it.
 	ChangesHeld bool
 	// ReleaseHeld makes desired.Params keep the etcd release, because the cluster is not ready for another one.
 	ReleaseHeld bool

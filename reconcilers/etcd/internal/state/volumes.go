@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
@@ -62,21 +63,72 @@ func (s *Observed) HasTerminatingPVC(ordinal int) bool {
 	return pvc != nil && !pvc.DeletionTimestamp.IsZero() && pvc.Status.Phase == corev1.ClaimBound
 }
 
-// TerminatingVoters returns the ordinals of the voters whose PVC exists only because their pod does.
-func (s *Observed) TerminatingVoters() (ordinals []int) {
+// Volume returns the PersistentVolume of an ordinal's PVC, or nil.
+func (s *Observed) Volume(ordinal int) *corev1.PersistentVolume {
+	if pvc := s.PVC(ordinal); pvc != nil {
+		return s.Volumes[pvc.Spec.VolumeName]
+	}
+	return nil
+}
+
+// HasLostPVC reports whether the PVC of an ordinal has lost its PersistentVolume.
+func (s *Observed) HasLostPVC(ordinal int) bool {
+	pvc := s.PVC(ordinal)
+	return pvc != nil && pvc.Status.Phase == corev1.ClaimLost
+}
+
+// HasDeletedVolume reports whether the PersistentVolume of an ordinal is Terminating or gone. A running pod keeps its mount,
+// but the next one may not start: a CSI attacher refuses a Terminating volume, and the scheduler a Lost PVC.
+// Without a PersistentVolume to look at, the answer in status.members stands.
+func (s *Observed) HasDeletedVolume(ordinal int) bool {
+	switch pvc, volume := s.PVC(ordinal), s.Volume(ordinal); {
+	case pvc != nil && pvc.Status.Phase != corev1.ClaimBound:
+		return s.HasLostPVC(ordinal)
+	case volume != nil:
+		return !volume.DeletionTimestamp.IsZero()
+	}
+	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool {
+		return m.VolumeDeleted && m.ID == s.MemberID(ordinal)
+	})
+}
+
+// MemberID returns the ID of an ordinal's member from the member list, or from status.members while there is none. It may be empty.
+func (s *Observed) MemberID(ordinal int) v1alpha1.HexID {
+	if m, listed := s.Member(ordinal); listed {
+		return etcdclient.FormatID(m.ID)
+	}
+	for _, m := range guard.MembersWithoutForeign(s.Etcd) {
+		if s.View == nil && m.Name == s.Names.Pod(ordinal) {
+			return m.ID
+		}
+	}
+	return ""
+}
+
+// IsLosingVolume reports whether the PVC or the PersistentVolume of an ordinal was deleted.
+func (s *Observed) IsLosingVolume(ordinal int) bool {
+	return s.HasTerminatingPVC(ordinal) || s.HasDeletedVolume(ordinal)
+}
+
+// VotersLosingVolumes returns the ordinals of the voters whose PVC exists only because their pod does, or whose PVC has a
+// deleted PersistentVolume.
+func (s *Observed) VotersLosingVolumes() (ordinals []int) {
 	unlisted := s.View == nil && len(s.Etcd.Status.Members) == 0
 	for i := range render.MaxOrdinals {
-		if s.HasFormed() && s.HasTerminatingPVC(i) && s.Pod(i) != nil && (unlisted || s.IsVoter(i)) {
+		isLosing := s.HasTerminatingPVC(i) && s.Pod(i) != nil || s.PVC(i) != nil && s.HasDeletedVolume(i)
+		if s.HasFormed() && isLosing && (unlisted || s.IsVoter(i)) {
 			ordinals = append(ordinals, i)
 		}
 	}
 	return ordinals
 }
 
-// HoldsNeededData reports whether stopping the pod of an ordinal would destroy data that the cluster
+// HoldsNeededData reports whether stopping the pod of an ordinal would cost the cluster data that it
 // still needs. Package act refuses to stop such a pod.
 func (s *Observed) HoldsNeededData(ordinal int) bool {
-	return s.HasTerminatingPVC(ordinal) && s.IsDataNeeded(ordinal)
+	pod := s.Pod(ordinal)
+	mayHaveMounted := pod != nil && len(pod.Status.InitContainerStatuses) > 0 // Only a kubelet reports these.
+	return (s.HasTerminatingPVC(ordinal) || mayHaveMounted && s.HasDeletedVolume(ordinal)) && s.IsDataNeeded(ordinal)
 }
 
 // IsDataNeeded reports whether the volume of an ordinal may have writes that no lasting volume has.
@@ -91,9 +143,12 @@ func (s *Observed) IsDataNeeded(ordinal int) bool {
 	case !s.IsVoter(ordinal):
 		return false
 	}
+	if m, _ := s.Member(ordinal); s.MayHaveOnlyGoodCopy(m) {
+		return true
+	}
 	lasting := s.ForeignMembers()
 	for i := range render.MaxOrdinals {
-		if m, listed := s.Member(i); listed && i != ordinal && s.PVC(i) != nil && !s.HasTerminatingPVC(i) {
+		if m, listed := s.Member(i); listed && i != ordinal && s.PVC(i) != nil && !s.IsLosingVolume(i) {
 			lasting = append(lasting, m)
 		}
 	}
@@ -119,10 +174,18 @@ func (s *Observed) DiskState(ordinal int) v1alpha1.DiskState {
 	return v1alpha1.DiskUnknown
 }
 
+// AwaitedVolumes returns the retained volumes that a new PVC can get. A Terminating one disappears with its old PVC.
+func (s *Observed) AwaitedVolumes() []v1alpha1.RetainedVolume {
+	return slices.DeleteFunc(slices.Clone(s.Etcd.Status.RetainedVolumes), func(retained v1alpha1.RetainedVolume) bool {
+		volume, isRead := s.Volumes[retained.Volume]
+		return isRead && (volume == nil || !volume.DeletionTimestamp.IsZero())
+	})
+}
+
 // AwaitedPVC names a PVC that has yet to be created for a retained volume, or is empty. No pod may
 // be created meanwhile, because it would get an empty volume.
 func (s *Observed) AwaitedPVC() string {
-	for _, retained := range s.Etcd.Status.RetainedVolumes {
+	for _, retained := range s.AwaitedVolumes() {
 		ordinal, _ := s.Names.Ordinal(retained.Member)
 		if pvc := s.PVC(ordinal); pvc == nil || !pvc.DeletionTimestamp.IsZero() {
 			return s.Names.PVC(ordinal)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -122,6 +124,17 @@ func CanMount(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 	}
 	matches, err := corev1helpers.MatchNodeSelectorTerms(node, volume.Spec.NodeAffinity.Required)
 	return matches || err != nil
+}
+
+// IsTiedToNode is false for a network volume, which outlives the nodes of its zone. Drivers of local
+// volumes have their own labels, such as topology.topolvm.io/node and openebs.io/nodename.
+func IsTiedToNode(volume *corev1.PersistentVolume) bool {
+	affinity := volume.Spec.NodeAffinity
+	return affinity != nil && affinity.Required != nil && slices.ContainsFunc(affinity.Required.NodeSelectorTerms, func(term corev1.NodeSelectorTerm) bool {
+		return len(term.MatchFields) > 0 || slices.ContainsFunc(term.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool {
+			return slices.Contains([]string{"hostname", "node", "nodename", "nodeid"}, strings.ToLower(path.Base(e.Key)))
+		})
+	})
 }
 
 // isNodeReady reports whether a node's condition Ready is True.

@@ -34,8 +34,13 @@ func (c *Checker) volumesOf(ctx context.Context, next Successor) ([]*corev1.Pers
 		return nil, nil
 	}
 	volume, err := cycle.Get[corev1.PersistentVolume](ctx, c.Live, client.ObjectKey{Name: pvc.Spec.VolumeName})
-	if volume == nil {
+	switch {
+	case c.State.HasLostPVC(next.Ordinal):
+		return nil, fmt.Errorf("PVC %s has lost its PersistentVolume", pvc.Name)
+	case volume == nil:
 		return nil, err
+	case !volume.DeletionTimestamp.IsZero():
+		return nil, fmt.Errorf("PersistentVolume %s of PVC %s is Terminating, and may not be mounted again", volume.Name, pvc.Name)
 	}
 	return []*corev1.PersistentVolume{volume}, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -53,6 +54,10 @@ func (r *Reconciler) replaceIfLost(ctx context.Context, ordinal int) error {
 		}
 	case result.Cause == agent.CauseOtherCluster, result.Cause == agent.CauseCopiedVolume, result.Cause == agent.CauseCheckFailed:
 		r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(diagnose.RefusedVolume(s, ordinal)))
+	case !listed && s.HasDeletedVolume(ordinal):
+		if !s.AwaitsDataChoice() {
+			return r.replaceVolume(ctx, ordinal, "its PersistentVolume was deleted")
+		}
 	case diagnose.IsPrepared(pod) && !listed:
 		return r.restartRemoved(ctx, ordinal)
 	case listed && m.Learner && s.Clock.Since(pod.CreationTimestamp.Time) >= r.LearnerGrace && !hasEverRun(pod):
@@ -139,35 +144,63 @@ func (r *Reconciler) HoldHibernation(ctx context.Context) error {
 			"Set spec.replicas back to %d, and finish or cancel the migration first.", s.Recorded().Size()))
 		return nil
 	}
+	if s.HasFormed() && s.VolumesErr != nil {
+		r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation is blocked until Quorate can check that no PersistentVolume was deleted: "+
+			conditions.Sentence(s.VolumesErr))
+		return nil
+	}
 	err := r.Observe.RefreshPods(ctx)
-	if err == nil && slices.ContainsFunc(s.TerminatingVoters(), s.HoldsNeededData) {
-		p := diagnose.TerminatingPVCs(s)
+	if err == nil && slices.ContainsFunc(s.VotersLosingVolumes(), s.HoldsNeededData) {
+		p := diagnose.DeletedVolumes(s, false)
 		p.Cause = "Hibernation is blocked. " + p.Cause
 		r.Out.HoldChanges(v1alpha1.ReasonBlocked, r.Out.Explain(p))
 	}
 	return err
 }
 
-// ReplaceTerminating removes one member whose PVC is Terminating. ReplaceLostMembers then deletes its
-// pod, and the next pod joins with a new PVC.
-func (r *Reconciler) ReplaceTerminating(ctx context.Context) error {
-	s, ordinals := r.State, r.State.TerminatingVoters()
-	if len(ordinals) == 0 || s.View == nil || r.Act.HasActed() {
+// ReplaceDeletedVolumes removes one member whose PVC or PersistentVolume was deleted. ReplaceLostMembers then deletes its
+// PVC and its pod, and the next pod joins with a new PVC.
+func (r *Reconciler) ReplaceDeletedVolumes(ctx context.Context) error {
+	candidates := replaceableNow(r.State)
+	if len(candidates) == 0 || r.Act.HasActed() {
 		return nil
-	}
-	// etcd lets no member join during a downgrade, nor while a voter is unreachable.
-	if s.IsScalingOut() || s.Etcd.Status.Downgrade != "" || s.IsMigrationSource() || guard.CountOf(s.View.Members).Voters == 1 {
-		return nil
-	}
-	var candidates []guard.Member
-	for i := range s.Replicas() {
-		switch m, _ := s.Member(i); {
-		case slices.Contains(ordinals, i):
-			candidates = append(candidates, m)
-		case !s.IsVoter(i) || !m.Healthy || diagnose.LacksNode(s, i):
-			return nil
-		}
 	}
 	r.Out.AgainWithin(state.RequeueWaiting)
 	return r.RemoveNext(ctx, candidates)
+}
+
+// replaceableNow returns the voters that are losing their volumes, and of which one may be removed now.
+func replaceableNow(s *state.Observed) []guard.Member {
+	ordinals := s.VotersLosingVolumes()
+	if len(ordinals) == 0 || s.View == nil {
+		return nil
+	}
+	// etcd lets no member join during a downgrade, and Quorate none until a healthy voter has the data that was chosen in a dispute.
+	hasGoodCopy := slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return m.Healthy && !m.Learner && s.MayBeCopied(m) })
+	if s.Etcd.Status.Downgrade != "" || !hasGoodCopy || s.IsMigrationSource() || guard.CountOf(s.View.Members).Voters == 1 {
+		return nil
+	}
+	var candidates, stranded []guard.Member
+	isAnyJoining := s.IsScalingOut()
+	for i := range s.Replicas() {
+		m, _ := s.Member(i)
+		pvc, _ := s.BoundPVC(i)
+		switch {
+		case s.IsCorrupt(m) && pvc != nil: // A repair replaces it, and keeps its data.
+			return nil
+		case slices.Contains(ordinals, i) && s.HasDeletedVolume(i) && !m.Healthy:
+			stranded = append(stranded, m)
+		case slices.Contains(ordinals, i):
+			candidates = append(candidates, m)
+		case !s.IsVoter(i):
+			isAnyJoining = true
+		case !m.Healthy || diagnose.LacksNode(s, i):
+			return nil
+		}
+	}
+	// etcd lets no member join while a voter is unreachable, so a voter that cannot start again does not wait for a join.
+	if len(stranded) > 0 || isAnyJoining {
+		return stranded
+	}
+	return candidates
 }

@@ -88,8 +88,8 @@ func (r *Reconciler) ScaleIn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// While a member that stays has a Terminating PVC, the healthy candidates may have the only lasting volumes.
-	if slices.ContainsFunc(r.State.TerminatingVoters(), func(i int) bool { return i < r.State.Replicas() }) {
+	// While a member that stays is losing its volume, the healthy candidates may have the only lasting volumes.
+	if slices.ContainsFunc(r.State.VotersLosingVolumes(), func(i int) bool { return i < r.State.Replicas() }) {
 		candidates = slices.DeleteFunc(candidates, func(m guard.Member) bool { return m.Healthy && !m.Learner })
 	}
 	return r.RemoveNext(ctx, candidates)

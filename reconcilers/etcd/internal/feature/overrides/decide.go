@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
-// maxOverrides is the most that status.overrides can hold. An Etcd of nine members with two PVCs each has 33 objects.
+// maxOverrides is the most that status.overrides can hold. An Etcd of nine members with one PVC each has 33 objects.
 const maxOverrides = 40
 
 // overrideOn returns the override on an Etcd or on one of its objects.
@@ -56,6 +56,8 @@ func isOwn(o client.Object, n render.Names) bool {
 	switch o.(type) {
 	case *v1alpha1.Etcd:
 		return true
+	case *corev1.PersistentVolume:
+		return o.GetLabels()[v1alpha1.LabelMemberOf] == n.Etcd.Name
 	case *appsv1.StatefulSet, *policyv1.PodDisruptionBudget:
 		isNamed = name == n.Etcd.Name
 	case *corev1.Service:

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -78,6 +79,11 @@ func (r *Reconciler) Record(ctx context.Context) error {
 			found = append(found, override)
 		}
 	}
+	for _, o := range r.Out.Status.Overrides { // A failed read does not end an override.
+		if _, isRead := s.Volumes[o.Name]; o.Kind == "PersistentVolume" && !isRead && s.VolumesErr != nil {
+			found = append(found, o)
+		}
+	}
 	r.seen = seen
 	r.Out.Status.Overrides, r.unreported = update(r.Out.Status.Overrides, found, seen)
 	return nil
@@ -109,6 +115,11 @@ func (r *Reconciler) readObjects(ctx context.Context) ([]client.Object, error) {
 			return nil
 		})
 		slices.SortFunc(objects[first:], func(a, b client.Object) int { return strings.Compare(a.GetName(), b.GetName()) })
+	}
+	for i := range render.MaxOrdinals {
+		if volume := r.State.Volume(i); volume != nil {
+			objects = append(objects, volume)
+		}
 	}
 	return objects, nil
 }

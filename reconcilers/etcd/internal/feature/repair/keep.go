@@ -85,6 +85,10 @@ func (r *Reconciler) ReleaseKeptVolumes(ctx context.Context) error {
 func (r *Reconciler) release(ctx context.Context, kept v1alpha1.KeptVolume) (released bool, _ error) {
 	volume, err := r.liveVolume(ctx, kept)
 	if volume == nil {
+		if err == nil {
+			r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("PersistentVolume %s, which kept the data of %s, is gone or has another PVC. "+
+				"Quorate does not delete its storage.", kept.Volume, kept.Member))
+		}
 		return true, err
 	}
 	if r.State.Clock.Now().Before(kept.Until.Time) || r.State.AwaitsDataChoice() {

@@ -3,9 +3,7 @@ package repair
 import (
 	"context"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -34,7 +32,7 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 		if err != nil {
 			return err
 		}
-		if volume == nil || !isTiedToNode(volume) {
+		if volume == nil || !successor.IsTiedToNode(volume) {
 			continue
 		}
 		var isPresent, hasFreeNode bool
@@ -61,15 +59,4 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 		r.Memory.nodesListedAt = s.Clock.Now()
 	}
 	return nil
-}
-
-// isTiedToNode is false for a network volume, which outlives the nodes of its zone. Drivers of local
-// volumes have their own labels, such as topology.topolvm.io/node and openebs.io/nodename.
-func isTiedToNode(volume *corev1.PersistentVolume) bool {
-	affinity := volume.Spec.NodeAffinity
-	return affinity != nil && affinity.Required != nil && slices.ContainsFunc(affinity.Required.NodeSelectorTerms, func(term corev1.NodeSelectorTerm) bool {
-		return len(term.MatchFields) > 0 || slices.ContainsFunc(term.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool {
-			return slices.Contains([]string{"hostname", "node", "nodename", "nodeid"}, strings.ToLower(path.Base(e.Key)))
-		})
-	})
 }

@@ -128,14 +128,14 @@ func (r *Reconciler) repairOneOf(ctx context.Context, ordinals []int) error {
 }
 
 // candidates returns the ordinals of the unhealthy members that the quorum can spare, and of those that lack
-// a node to join from. It leaves out those that other steps handle: a Terminating PVC, and a pod that the rolling
-// update will restart.
+// a node to join from. It leaves out those that other steps handle: a deleted volume, and a pod that the rolling
+// update will restart. Wrong data on a Terminating PersistentVolume is repaired, because only a repair keeps that data.
 func candidates(s *state.Observed) (ordinals []int) {
 	for i := range min(s.Replicas(), s.SetReplicas()) {
 		m, listed := s.Member(i)
 		pod := s.Pod(i)
 		needsRepair := listed && !m.Healthy && s.CanSpare(i) || diagnose.IsStranded(s, i)
-		if pvc, _ := s.BoundPVC(i); needsRepair && pod != nil && pvc != nil &&
+		if pvc, _ := s.BoundPVC(i); needsRepair && pod != nil && pvc != nil && (!s.HasDeletedVolume(i) || s.IsCorrupt(m)) &&
 			(state.IsUpToDate(pod, s.Set) || s.IsCorrupt(m) || diagnose.IsOnLostNode(s, pod)) {
 			ordinals = append(ordinals, i)
 		}

@@ -27,7 +27,7 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 		return nil
 	}
 	if outdated = slices.DeleteFunc(outdated, s.HoldsNeededData); len(outdated) == 0 {
-		r.Out.SetActivity("The rolling update is waiting until the members with Terminating PVCs are replaced.")
+		r.Out.SetActivity("The rolling update is waiting until the members with deleted volumes are replaced.")
 		return nil
 	}
 	ordinal := outdated[max(0, slices.IndexFunc(outdated, func(i int) bool {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -57,11 +58,15 @@ func (r *Reconciler) Update(context.Context) error {
 	s, status := r.State, r.Out.Status
 	status.ObservedGeneration, status.Replicas = s.Etcd.Generation, int32(s.SetReplicas())
 	status.Selector = metav1.FormatLabelSelector(s.Names.Selector())
+	deleted := membersWithDeletedVolumes(s) // The answer may come from the previous status.members.
 	if s.View != nil {
 		status.Members = etcdclient.Continued(etcdclient.StatusOf(s.View.Members, state.MaxMembers), status.Members, s.Now())
 		status.ForeignMembers = state.ListedForeignMembers(s)
 	} else if s.Replicas() > 0 {
 		status.Members = etcdclient.Unheard(status.Members, s.Now())
+	}
+	for i, m := range status.Members {
+		status.Members[i].VolumeDeleted = slices.Contains(deleted, m.ID)
 	}
 	r.setMembersCheckedAt()
 	r.setPaused()
@@ -89,6 +94,15 @@ func (r *Reconciler) setMembersCheckedAt() {
 		*checkedAt = s.Now()
 	}
 	r.Out.AgainWithin(confirmInterval)
+}
+
+func membersWithDeletedVolumes(s *state.Observed) (ids []v1alpha1.HexID) {
+	for i := range render.MaxOrdinals {
+		if s.HasDeletedVolume(i) {
+			ids = append(ids, s.MemberID(i))
+		}
+	}
+	return ids
 }
 
 // setLastErrors replaces status.lastErrors with the failures of this reconcile, and sends an event for

@@ -1,5 +1,5 @@
-// Package volumes records what the members' volumes hold while there is no quorum, and retains those
-// whose data is needed.
+// Package volumes labels the members' PersistentVolumes, records what they hold while there is no quorum,
+// and retains those whose data is needed.
 package volumes
 
 import (
@@ -37,7 +37,7 @@ type Reconciler struct {
 	// Enabled is false if the manager cannot read EtcdBackups and EtcdOperations.
 	Enabled bool
 
-	retentionErr error
+	retentionErr, labelErr error
 }
 
 // RetentionError returns why RetainVolumes could not retain a volume whose data is needed.
@@ -59,7 +59,6 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 		}
 	})
 	r.findRecordedChanges(ctx)
-	r.Observe.ReadMountable(ctx)
 	if lost := diagnose.LostVolumes(s); lost.Cause != "" {
 		r.Out.FailFirst(v1alpha1.ErrVolumesLost, r.Out.Explain(lost))
 	}
@@ -69,30 +68,33 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 // awaitsRetainedVolume reports whether a member's data is on a retained volume that its PVC does not have.
 func awaitsRetainedVolume(s *state.Observed, ordinal int) bool {
 	pvc := s.PVC(ordinal)
-	return slices.ContainsFunc(s.Etcd.Status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool {
+	return slices.ContainsFunc(s.AwaitedVolumes(), func(v v1alpha1.RetainedVolume) bool {
 		return v.Member == s.Names.Pod(ordinal) && (pvc == nil || pvc.Spec.VolumeName != v.Volume)
 	})
 }
 
-// RetainVolumes reports Terminating PVCs, and keeps their data while it is needed. A recovery has to stop
+// RetainVolumes reports deleted PVCs and PersistentVolumes, and keeps their data while it is needed. A recovery has to stop
 // every pod, and a lost node stops one unasked. So the PersistentVolume gets the reclaim policy Retain,
 // and is bound to a new PVC of the same name once the old one is gone. status.retainedVolumes is written
 // before each change of a volume, so the work survives a restart of the manager.
+//
+// A Terminating PersistentVolume disappears with its PVC whatever its reclaim policy, because the finalizer
+// kubernetes.io/pv-protection lasts only while it is Bound. Retain still keeps the provisioner from erasing the storage.
 func (r *Reconciler) RetainVolumes(ctx context.Context) error {
 	s, status := r.State, r.Out.Status
-	if s.IsReplacingCluster() || len(status.RetainedVolumes) > 0 || len(s.TerminatingVoters()) > 0 {
+	if s.IsReplacingCluster() || len(status.RetainedVolumes) > 0 || len(s.VotersLosingVolumes()) > 0 {
 		if err := r.Observe.RefreshPods(ctx); err != nil {
 			return err
 		}
 	}
-	ordinals := s.TerminatingVoters()
-	if r.Out.Metrics.ObserveTerminatingPVCs(s.Etcd, len(ordinals)); len(ordinals) > 0 {
-		r.Out.Fail(v1alpha1.ErrVolumeTerminating, r.Out.Explain(diagnose.TerminatingPVCs(s)))
+	ordinals := s.VotersLosingVolumes()
+	if r.Out.Metrics.ObserveDeletedVolumes(s.Etcd, len(ordinals)); len(ordinals) > 0 {
+		r.Out.Fail(v1alpha1.ErrVolumeTerminating, r.Out.Explain(diagnose.DeletedVolumes(s, r.Out.ChangesHeld)))
 	}
 	var errs []error
 	for _, i := range ordinals {
-		// A volume of unknown content may be one that a person has deleted on purpose, to go on without it.
-		if s.IsDataNeeded(i) && (s.View != nil || s.IsReplacingCluster() || s.DiskState(i) == v1alpha1.DiskLog) {
+		// A PVC of unknown content may be one that a person has deleted on purpose, to go on without it.
+		if s.IsDataNeeded(i) && (s.View != nil || s.IsReplacingCluster() || s.DiskState(i) == v1alpha1.DiskLog || s.HasDeletedVolume(i)) {
 			errs = append(errs, r.recordVolume(ctx, i))
 		}
 	}
@@ -119,8 +121,24 @@ func (r *Reconciler) recordVolume(ctx context.Context, ordinal int) error {
 	status.RetainedVolumes = append(status.RetainedVolumes, v1alpha1.RetainedVolume{
 		Member: member, Volume: volume.Name, ReclaimPolicy: string(volume.Spec.PersistentVolumeReclaimPolicy),
 	})
-	r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("Retaining PersistentVolume %s, because the data of %s is still needed and its PVC is Terminating.", volume.Name, member))
+	why := "its PVC is Terminating"
+	if !volume.DeletionTimestamp.IsZero() {
+		why = "the volume is Terminating" + describeStorage(volume)
+	}
+	r.Out.Warn(v1alpha1.EventVolumeRetained,
+		fmt.Sprintf("Retaining PersistentVolume %s, because the data of %s is still needed and %s.", volume.Name, member, why))
 	return r.Out.WriteStatus(ctx)
+}
+
+// describeStorage says where the data of a volume is, for the time after the object has gone. It may be empty.
+func describeStorage(volume *corev1.PersistentVolume) string {
+	switch source := volume.Spec.PersistentVolumeSource; {
+	case source.CSI != nil:
+		return fmt.Sprintf(". Its storage is volume %s of the CSI driver %s", source.CSI.VolumeHandle, source.CSI.Driver)
+	case source.Local != nil:
+		return ". Its storage is the local path " + source.Local.Path
+	}
+	return ""
 }
 
 // liveVolume returns a PersistentVolume, or nil if it is gone or is no longer for this ordinal's PVC.
@@ -140,22 +158,46 @@ func (r *Reconciler) reconcileVolume(ctx context.Context, retained v1alpha1.Reta
 	s := r.State
 	ordinal, _ := s.Names.Ordinal(retained.Member)
 	volume, err := r.liveVolume(ctx, retained.Volume, ordinal)
+	if err != nil {
+		return false, err
+	}
+	isUnneeded := (s.View != nil || s.IsReplacingCluster()) && !s.IsDataNeeded(ordinal)
 	if volume == nil {
-		return true, err
+		return r.reportGone(retained, ordinal, isUnneeded), nil
 	}
 	pvc := s.PVC(ordinal)
 	isBound := pvc != nil && pvc.UID == volume.Spec.ClaimRef.UID
-	isKnown := s.View != nil || s.IsReplacingCluster()
-	if isBound && pvc.DeletionTimestamp.IsZero() || isKnown && !s.IsDataNeeded(ordinal) {
+	isTerminating := !volume.DeletionTimestamp.IsZero()
+	if isBound && pvc.DeletionTimestamp.IsZero() && !isTerminating || isUnneeded {
+		if slices.ContainsFunc(r.Out.Status.Repair.KeptVolumes, func(kept v1alpha1.KeptVolume) bool { return kept.Volume == volume.Name }) {
+			return true, nil // A repair relies on Retain.
+		}
 		return true, r.release(ctx, volume, retained.ReclaimPolicy)
 	}
 	if err := r.setReclaimPolicy(ctx, volume, string(corev1.PersistentVolumeReclaimRetain)); err != nil {
 		return false, err
 	}
-	if isBound || s.View != nil { // With a quorum, the member is replaced.
+	if isBound || isTerminating || s.View != nil { // With a quorum, the member is replaced.
 		return false, nil
 	}
 	return false, r.rebind(ctx, volume, ordinal)
+}
+
+// reportGone is for a retained volume that no longer exists, or that somebody has given to another PVC. Its entry stays for
+// as long as a person may have to bring the data back, and reportGone reports whether that time is over.
+func (r *Reconciler) reportGone(retained v1alpha1.RetainedVolume, ordinal int, isUnneeded bool) (done bool) {
+	s, volume := r.State, r.State.Volumes[retained.Volume]
+	isGivenAway := volume != nil && volume.DeletionTimestamp.IsZero()
+	switch {
+	case isUnneeded, !s.IsLosingVolume(ordinal) && (s.View != nil || isGivenAway):
+		r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("PersistentVolume %s, which had the data of %s, is gone or has another PVC, "+
+			"so Quorate cannot restore its reclaim policy %s. Delete its storage yourself if that is unused.",
+			retained.Volume, retained.Member, retained.ReclaimPolicy))
+		return true
+	case !s.IsLosingVolume(ordinal) || s.PVC(ordinal) == nil: // Otherwise DeletedVolumes has the steps.
+		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, r.Out.Explain(diagnose.GoneVolume(s, ordinal, retained.Volume)))
+	}
+	return false
 }
 
 // release gives a volume its reclaim policy back, and ends a reservation that rebind has made for no existing

@@ -17,13 +17,13 @@ import (
 
 // HoldDrains applies the PDB after the members' data was compared, and reports whether drains wait. It also runs when Sync
 // does not, as in a paused Etcd. It leaves an Etcd alone that has its cluster to itself and has never had a mismatch,
-// unless a member is down behind a ready pod, or a PVC is or was Terminating.
+// unless a member is down behind a ready pod, or a voter is or was losing its volume.
 func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	s, found := r.State, r.State.Etcd.Status.Repair
 	isOrWasShared := len(s.ForeignMembers())+len(s.Etcd.Status.ForeignMembers) > 0
 	isOrWasDisputed := found.DataDisputed || !found.LastMismatch.IsZero()
 	hasDownMember := slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return s.IsDownButReady(&pod) })
-	if desired.WantsPDB(s) && (isOrWasShared || isOrWasDisputed || hasDownMember || len(s.TerminatingVoters()) > 0 || r.isPDBRaised(ctx)) {
+	if desired.WantsPDB(s) && (isOrWasShared || isOrWasDisputed || hasDownMember || len(s.VotersLosingVolumes()) > 0 || r.isPDBRaised(ctx)) {
 		if err := r.syncPDB(ctx); err != nil {
 			return r.Out.Tolerate(err)
 		}
