@@ -135,6 +135,15 @@ type EtcdStatus struct {
 	// +kubebuilder:validation:MaxLength=4096
 	Trusted string `json:"trusted,omitempty"`
 
+	// trustedManagedCAs lists which of Quorate's CAs for this Etcd all running
+	// members have loaded: client for the one in the Secret NAME-quorate-client-ca,
+	// and peer for the one in NAME-quorate-peer-ca.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=2
+	// +kubebuilder:validation:items:Enum=client;peer
+	TrustedManagedCAs []string `json:"trustedManagedCAs,omitempty"`
+
 	// authenticationEnabled is true once the controller has found or made etcd's
 	// authentication enabled. Without spec.etcd.auth or spec.etcd.tls, only a
 	// restore finds that out. A new or restored cluster with spec.etcd.auth starts

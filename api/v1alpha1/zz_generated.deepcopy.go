@@ -1167,6 +1167,11 @@ func (in *EtcdStatus) DeepCopyInto(out *EtcdStatus) {
 		*out = new(AutoCompaction)
 		**out = **in
 	}
+	if in.TrustedManagedCAs != nil {
+		in, out := &in.TrustedManagedCAs, &out.TrustedManagedCAs
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.UserSecrets != nil {
 		in, out := &in.UserSecrets, &out.UserSecrets
 		*out = make([]UserName, len(*in))

@@ -12,8 +12,8 @@ cases:
 - {name: own turned off, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, patch: {spec: {etcd: {clientTLS: null}}}, expect: allow}
 - {name: before the cluster has formed, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {clusterID: null, replicas: 3}}, patch: {spec: {etcd: {clientTLS: null, tls: {}}}}, expect: allow}
 - {name: a status sent along changes nothing, raw: true, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}, status: null}, expect: deny}
-- {name: back to issued, raw: true, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {trusted: 'client: main-quorate-client-ca (0a0b0c0d)'}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}, status: null}, expect: allow}
-- {name: to issued from another CA, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {trusted: 'client: example (0a0b0c0d)'}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}}, expect: deny}
+- {name: back to issued, raw: true, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {trustedManagedCAs: [client]}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}, status: null}, expect: allow}
+- {name: to issued from another CA, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {trusted: 'client: other-quorate-client-ca (0a0b0c0d)', trustedManagedCAs: [peer]}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}}, expect: deny}
 - name: own added beside issued
   old: {spec: {etcd: {tls: {peers: false}}}}
   patch: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}

@@ -91,7 +91,7 @@ cases:
   patch: {spec: {etcd: {peerPort: 12381}}, status: {clusterID: cdf818194e3a8c32}}
   expect: allow
 - {name: from issued to own peer certificates, old: {spec: {etcd: {tls: {}, peerTLS: null}}}, patch: {spec: {etcd: {tls: null, peerTLS: {secretRef: {name: peers}}}}}, expect: allow}
-- {name: from own to issued peer certificates, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}, status: {trusted: 'peer: main-quorate-peer-ca (0a0b0c0d)'}}, patch: {spec: {etcd: {tls: {}, peerTLS: null}}}, expect: allow}
+- {name: from own to issued peer certificates, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}, status: {trustedManagedCAs: [peer]}}, patch: {spec: {etcd: {tls: {}, peerTLS: null}}}, expect: allow}
 - {name: own peer certificates beside TLS for clients only, old: {spec: {etcd: {tls: {peers: false}, peerTLS: null}}}, patch: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}}, expect: deny}
 - {name: back to TLS for clients only, old: {spec: {etcd: {tls: {peers: false}, peerTLS: {secretRef: {name: peers}}}}}, patch: {spec: {etcd: {peerTLS: null}}}, expect: deny}
 - {name: own peer certificates are kept, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}}, patch: {spec: {etcd: {clientPort: 2000}}}, expect: allow}

@@ -15,6 +15,6 @@ cases:
 - {name: before the cluster has formed, old: {status: {clusterID: null, replicas: 3}}, patch: {spec: {etcd: {tls: {}}}}, expect: allow}
 - {name: a status sent along changes nothing, raw: true, patch: {spec: {etcd: {peerPort: 2380, tls: {}}}, status: null}, expect: deny}
 - {name: to own certificates, old: {spec: {etcd: {tls: {}}}}, patch: {spec: {etcd: {tls: null, peerTLS: {secretRef: {name: peers}}}}}, expect: allow}
-- {name: back to issued, raw: true, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}, status: {trusted: 'peer: main-quorate-peer-ca (0a0b0c0d)'}}, patch: {spec: {etcd: {tls: {}, peerTLS: null}}, status: null}, expect: allow}
-- {name: to issued from another CA, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}, status: {trusted: 'peer: example (0a0b0c0d)'}}, patch: {spec: {etcd: {tls: {}, peerTLS: null}}}, expect: deny}
-- {name: removed while its CA is trusted, old: {spec: {etcd: {tls: {}}}, status: {trusted: 'peer: main-quorate-peer-ca (0a0b0c0d)'}}, patch: {spec: {etcd: {tls: null}}}, expect: deny}
+- {name: back to issued, raw: true, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}, status: {trustedManagedCAs: [peer]}}, patch: {spec: {etcd: {tls: {}, peerTLS: null}}, status: null}, expect: allow}
+- {name: to issued from another CA, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}, status: {trusted: 'peer: other-quorate-peer-ca (0a0b0c0d)', trustedManagedCAs: [client]}}, patch: {spec: {etcd: {tls: {}, peerTLS: null}}}, expect: deny}
+- {name: removed while its CA is trusted, old: {spec: {etcd: {tls: {}}}, status: {trustedManagedCAs: [peer]}}, patch: {spec: {etcd: {tls: null}}}, expect: deny}

@@ -2998,6 +2998,19 @@ spec:
                   common name and the start of its SHA-256 fingerprint.
                 maxLength: 4096
                 type: string
+              trustedManagedCAs:
+                description: |-
+                  trustedManagedCAs lists which of Quorate's CAs for this Etcd all running
+                  members have loaded: client for the one in the Secret NAME-quorate-client-ca,
+                  and peer for the one in NAME-quorate-peer-ca.
+                items:
+                  enum:
+                  - client
+                  - peer
+                  type: string
+                maxItems: 2
+                type: array
+                x-kubernetes-list-type: atomic
               userSecrets:
                 description: |-
                   userSecrets lists the users whose Secrets the controller has written, and has
@@ -3139,7 +3152,7 @@ spec:
           rule: |-
             !oldSelf.?status.?clusterID.hasValue()
             || !(oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.clientTLS))
-            || has(oldSelf.status.trusted) && oldSelf.status.trusted.contains('-quorate-cli')
+            || has(oldSelf.status.trustedManagedCAs) && 'client' in oldSelf.status.trustedManagedCAs
         - fieldPath: .spec.replicas
           message: 'Changing replicas and removing bootstrap members in one update
             is refused: these operations must run one at a time. Apply one change,
@@ -3183,7 +3196,8 @@ spec:
             || self.spec.?etcd.?peerTLS.hasValue()
             || (oldSelf.spec.?etcd.?tls.hasValue() && !has(oldSelf.spec.etcd.peerTLS) && oldSelf.spec.etcd.tls.?peers.orValue(true))
               == (self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
-            || oldSelf.spec.?etcd.?peerTLS.hasValue() && has(oldSelf.status.trusted) && oldSelf.status.trusted.contains('-quorate-pee')
+            || oldSelf.spec.?etcd.?peerTLS.hasValue()
+              && has(oldSelf.status.trustedManagedCAs) && 'peer' in oldSelf.status.trustedManagedCAs
         - fieldPath: .spec.etcd
           message: 'Adding restoreFrom while the cluster is forming is refused: its
             members may already be starting without data. To restore now, delete this

@@ -165,7 +165,7 @@ spec:
       oldObject == null || (
       !oldObject.?status.?clusterID.hasValue()
       || !(oldObject.spec.?etcd.?clientTLS.hasValue() && object.spec.?etcd.?tls.hasValue() && !has(object.spec.etcd.clientTLS))
-      || has(oldObject.status.trusted) && oldObject.status.trusted.contains('-quorate-cli')
+      || has(oldObject.status.trustedManagedCAs) && 'client' in oldObject.status.trustedManagedCAs
       )
     message: 'Replacing clientTLS with tls is refused: the running members do not
       trust Quorate''s CA, and Quorate could not restart them safely. Turn client
@@ -274,7 +274,8 @@ spec:
       || object.spec.?etcd.?peerTLS.hasValue()
       || (oldObject.spec.?etcd.?tls.hasValue() && !has(oldObject.spec.etcd.peerTLS) && oldObject.spec.etcd.tls.?peers.orValue(true))
         == (object.spec.?etcd.?tls.hasValue() && object.spec.etcd.tls.?peers.orValue(true))
-      || oldObject.spec.?etcd.?peerTLS.hasValue() && has(oldObject.status.trusted) && oldObject.status.trusted.contains('-quorate-pee')
+      || oldObject.spec.?etcd.?peerTLS.hasValue()
+        && has(oldObject.status.trustedManagedCAs) && 'peer' in oldObject.status.trustedManagedCAs
       )
     message: 'This change of spec.etcd.tls is refused: it would change how the members
       connect to each other. To add TLS to a cluster that has no peer TLS, set tls.peers

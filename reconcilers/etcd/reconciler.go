@@ -235,6 +235,7 @@ func (f *features) statusSteps() cycle.Steps {
 		{"report hold", f.reverted.ReportHold},
 		{"record versions", f.upgrade.RecordVersions},
 		{"record CAs", f.rollout.RecordTrustedCAs},
+		{"record managed CAs", f.access.RecordTrustedManagedCAs},      // It looks for them among those CAs.
 		{"check certificates", f.observe.CheckCertificates},           // It adds the last failures.
 		{"record sharing", f.membership.RecordSharing},                // It may explain those failures.
 		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.

@@ -51,6 +51,16 @@ func (o *Observer) ReadTrustedCAs(ctx context.Context) error {
 	return nil
 }
 
+// CAsOfRole returns the part of status.trusted that lists the CAs for "client" or "peer".
+func CAsOfRole(trusted, role string) string {
+	for part := range strings.SplitSeq(trusted, "; ") {
+		if names, ok := strings.CutPrefix(part, role+": "); ok {
+			return names
+		}
+	}
+	return ""
+}
+
 // SetTokenKeyHash records which token key the pods are to get.
 func (o *Observer) SetTokenKeyHash(hash string) { o.State.TokenKeyHash = hash }
 

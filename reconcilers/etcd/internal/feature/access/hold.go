@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
@@ -65,6 +66,29 @@ func (r *Reconciler) checkIssuerChange(ctx context.Context) (problem string, _ e
 		}
 	}
 	return "", nil
+}
+
+// RecordTrustedManagedCAs sets status.trustedManagedCAs, by which admission decides whether an Etcd can return to Quorate's
+// certificates. A CA's name proves nothing: after a move it is that of the earlier Etcd, and anybody's CA can have it.
+func (r *Reconciler) RecordTrustedManagedCAs(ctx context.Context) error {
+	n, status := r.State.Names, r.Out.Status
+	var roles []string
+	for _, ca := range []struct{ role, secret string }{{"client", n.ClientCASecret()}, {"peer", n.PeerCASecret()}} {
+		loaded := observe.CAsOfRole(status.Trusted, ca.role)
+		if loaded == "" {
+			continue
+		}
+		secret, err := r.read(ctx, ca.secret)
+		if err != nil {
+			return fmt.Errorf("read Quorate's CAs: %w", err)
+		}
+		signer := certs.AuthorityOf(secret, r.State.Clock.Now()).Current
+		if signer != nil && strings.Contains(loaded, observe.CAName(signer.Cert)) {
+			roles = append(roles, ca.role)
+		}
+	}
+	status.TrustedManagedCAs = roles
+	return nil
 }
 
 // trustCheck says that the certificate of one Secret must be valid for the CAs of another.

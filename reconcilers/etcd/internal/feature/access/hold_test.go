@@ -1,8 +1,10 @@
 package access
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -10,10 +12,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/internal/base/pemcerts"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 func TestIssuerChange(t *testing.T) {
@@ -59,6 +63,40 @@ func TestIssuerChange(t *testing.T) {
 		r := &Reconciler{State: s, Remote: &remote.Client{State: s, Live: live}}
 		if got, err := r.checkIssuerChange(t.Context()); err != nil || !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: %q and %v, want %q", c.name, got, err, c.want)
+		}
+	}
+}
+
+func TestTrustedManagedCAs(t *testing.T) {
+	// All three have the same common name, which is not that of their Secrets.
+	clients, _, _ := issue(t, etcdIn("shop"))
+	peers, _, _ := issue(t, etcdIn("shop"))
+	namesake, _, _ := issue(t, etcdIn("shop"))
+	name := func(ca *corev1.Secret) string {
+		return observe.CAName(certs.AuthorityOf(ca, time.Now()).Current.Cert)
+	}
+	both := map[string]*corev1.Secret{"orders-quorate-client-ca": clients, "orders-quorate-peer-ca": peers}
+	for _, c := range []struct {
+		name, trusted string
+		secrets       map[string]*corev1.Secret
+		want          []string
+	}{
+		{"both CAs", "client: " + name(clients) + "; peer: " + name(peers), both, []string{"client", "peer"}},
+		{"beside another CA", "client: " + name(namesake) + ", " + name(clients), both, []string{"client"}},
+		{"a CA with the same name", "client: " + name(namesake) + "; peer: " + name(peers), both, []string{"peer"}},
+		{"each CA for the other port", "client: " + name(peers) + "; peer: " + name(clients), both, nil},
+		{"deleted Secrets", "client: " + name(clients) + "; peer: " + name(peers), nil, nil},
+		{"no TLS", "", both, nil},
+	} {
+		secrets := fake.NewClientBuilder()
+		for secretName, secret := range c.secrets {
+			secrets.WithObjects(changed(secret, metav1.ObjectMeta{Namespace: "shop", Name: secretName}))
+		}
+		s, status := etcdIn("shop"), &v1alpha1.EtcdStatus{Trusted: c.trusted, TrustedManagedCAs: []string{"client"}}
+		s.Clock = clock.RealClock{}
+		r := &Reconciler{State: s, Out: &state.Outcome{Status: status}, Remote: &remote.Client{State: s, Live: secrets.Build()}}
+		if err := r.RecordTrustedManagedCAs(t.Context()); err != nil || !slices.Equal(status.TrustedManagedCAs, c.want) {
+			t.Errorf("%s: %v and %v, want %v", c.name, status.TrustedManagedCAs, err, c.want)
 		}
 	}
 }
