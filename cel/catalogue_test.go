@@ -93,6 +93,14 @@ func TestWithExpressionCopiesOneRule(t *testing.T) {
 	}
 }
 
+func TestOnlyTheAPIServerBindsTheController(t *testing.T) {
+	for layer, want := range map[Layer]Binding{LayerCRD: BindsEveryone, LayerVAP: BindsEveryone, LayerWebhook: BindsAllButController} {
+		if got := aRule(func(r *Rule) { r.Layers = []Layer{layer} }).EffectiveBinding(); got != want {
+			t.Errorf("a rule for everyone in the layer %s binds %s, want %s", layer, got, want)
+		}
+	}
+}
+
 func TestScopeDefaults(t *testing.T) {
 	crd, gate := aRule(nil), aGateRule(func(*Rule) {})
 	narrow := aGateRule(func(r *Rule) { r.Operations, r.Subresources = []Operation{Delete}, []string{Status} })

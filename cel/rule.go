@@ -136,6 +136,14 @@ type Rule struct {
 // In reports whether the rule is enforced in the layer.
 func (r *Rule) In(l Layer) bool { return slices.Contains(r.Layers, l) }
 
+// EffectiveBinding returns whom the rule binds in a cluster. The API server never asks the webhook about the controller's requests.
+func (r *Rule) EffectiveBinding() Binding {
+	if !r.In(LayerCRD) && !r.In(LayerVAP) {
+		return BindsAllButController
+	}
+	return r.Binds
+}
+
 func (r *Rule) isFor(resource string) bool { return slices.Contains(r.AppliesTo(), resource) }
 
 // AppliesTo returns the rule's resources. There is at least one.

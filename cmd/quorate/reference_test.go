@@ -110,7 +110,8 @@ func rulesReference(t *testing.T) string {
 		fmt.Fprintf(page, "\n## %s\n", title)
 		for _, r := range rules {
 			fmt.Fprintf(page, "\n### %s\n\n%s\n\n> %s\n\nAction: `%s`. Resources: %s. Operations: %s. Layers: %s. Applies to: `%s`.\n",
-				r.ID, escape(r.Doc), escape(r.Message), cmp.Or(r.Action, cel.ActionDeny), codeList(r.AppliesTo()), codeList(r.RunsOn()), codeList(r.Layers), r.Binds)
+				r.ID, escape(r.Doc), escape(r.Message), cmp.Or(r.Action, cel.ActionDeny), codeList(r.AppliesTo()), codeList(r.RunsOn()),
+				codeList(r.Layers), r.EffectiveBinding())
 		}
 	}
 	for _, resource := range slices.Sorted(maps.Keys(byResource)) {

@@ -43,7 +43,7 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 	}
 	p.line("Resource  %s", resource)
 	p.line("Runs on   %s", judgedOn(r))
-	p.line("Binds     %s", r.Binds)
+	p.line("Binds     %s", r.EffectiveBinding())
 	if r.Own != nil && r.Own.NamespaceSelector != nil {
 		p.line("Only in   namespaces with %s", metav1.FormatLabelSelector(r.Own.NamespaceSelector.LabelSelector()))
 	}

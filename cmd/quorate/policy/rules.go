@@ -45,7 +45,7 @@ func printRules(w io.Writer, c *cel.Catalogue, output string) error {
 		list := ruleList{Group: c.Group}
 		for _, r := range c.Rules {
 			filled := *r
-			filled.Operations, filled.Subresources = r.RunsOn(), r.RunsFor()
+			filled.Operations, filled.Subresources, filled.Binds = r.RunsOn(), r.RunsFor(), r.EffectiveBinding()
 			list.Rules = append(list.Rules, filled)
 		}
 		return cli.PrintData(w, list, output)
@@ -53,7 +53,7 @@ func printRules(w io.Writer, c *cel.Catalogue, output string) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "RULE\tRESOURCE\tLAYERS\tBINDS\tON\tREFUSES")
 	for _, r := range c.Rules {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, joinAs(r.AppliesTo(), ","), joinAs(r.Layers, ","), r.Binds, judgedOn(r), r.Doc)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, joinAs(r.AppliesTo(), ","), joinAs(r.Layers, ","), r.EffectiveBinding(), judgedOn(r), r.Doc)
 	}
 	return t.Flush()
 }
