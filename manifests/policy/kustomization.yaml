@@ -4,6 +4,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
+- quorate-etcdbackups-status-for-users.yaml
 - quorate-etcdbackups.yaml
 - quorate-etcdoperations-for-users.yaml
 - quorate-etcdoperations-status-for-users.yaml
@@ -11,9 +12,11 @@ resources:
 - quorate-etcds-for-users.yaml
 - quorate-etcds-status-for-users.yaml
 - quorate-etcds.yaml
+- quorate-externaletcdbackups-status-for-users.yaml
 - quorate-externaletcdbackups.yaml
 - quorate-talosclusters-status-for-users.yaml
 - quorate-talosclusters.yaml
+- quorate-talosetcdbackups-status-for-users.yaml
 - quorate-talosetcdbackups.yaml
 - quorate-talosmachines-for-users.yaml
 - quorate-talosmachines-status-for-users.yaml

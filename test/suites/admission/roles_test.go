@@ -88,7 +88,7 @@ func actsIn(t *testing.T, ns string) map[string]func(client.Client) error {
 		"release a paused or held restore":             patch(earlier, `{"metadata":{"annotations":{"quorate.dev/release":"now"}}}`),
 		"delete a TalosOperation":                      func(c client.Client) error { return c.Delete(ctx, earlier, dry) },
 		"write a status": func(c client.Client) error {
-			return c.Status().Patch(ctx, backup("plant"), merge(`{"status":{"signedSince":null}}`), dry)
+			return c.Status().Patch(ctx, backup("plant"), merge(`{}`), dry) // A rule would refuse any change, whatever the role.
 		},
 	}
 }

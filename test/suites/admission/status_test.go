@@ -25,6 +25,7 @@ var guarded = map[string]string{
 	"cluster ID":     `{"clusterID":"bad"}`,
 	"joined members": `{"bootstrapWithExistingClusterMembers":[{"name":"s0","peerURLs":["https://s0.old.example.com:2380"]}]}`,
 	"size":           `{"hibernatedReplicas":1}`,
+	"authentication": `{"authenticationEnabled":true}`,
 }
 
 // strangers are not the controller, however alike.
@@ -60,7 +61,6 @@ func TestStatusIsTheControllers(t *testing.T) {
 					t.Fatalf("it was the %s", what)
 				}
 			}
-			must(t, patchStatus(t, stranger, e, `{"selector":"app=etcd"}`))
 		})
 	}
 	for what, status := range guarded {
@@ -96,6 +96,13 @@ func TestOtherStatusIsTheControllers(t *testing.T) {
 			must(t, patchStatus(t, controller, c.object, c.forged))
 		})
 	}
+}
+
+func TestBackupStatusIsTheControllers(t *testing.T) {
+	backup, forged := newBackup(namespace(t)), `{"observedGeneration":7}`
+	must(t, as(t, world.Admin).Create(t.Context(), backup))
+	refusedBy(t, patchStatus(t, impersonate(t, ""), backup, forged), []string{"status-is-ours"}, "only the controller can write it")
+	must(t, patchStatus(t, as(t, world.Controller), backup, forged))
 }
 
 // TestImpersonation writes down what the exemption is worth: admission sees the

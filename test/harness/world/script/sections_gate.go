@@ -11,16 +11,11 @@ var mainLeaving = Busy(v1alpha1.ScaleIn, 5, 3).records("etcd/main", "ScaleOperat
 
 var status = Section{
 	Title: "Protecting the status",
-	Line:  "The rules depend on status fields that the controller records, so not even an administrator can write those fields.",
+	Line:  "The rules depend on the status that the controller records, so not even an administrator can write it.",
 	Steps: []Step{
 		{
-			Name: "an administrator writes protected status fields", Before: []Action{mainLeaving}, As: Admin, Command: pretend,
-			Want: refused("status-is-ours", "Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled", "only the controller can write these status fields", "Change the spec instead, and the controller will update the status"),
-		},
-		{
-			Name: "an administrator writes other status fields", As: Admin,
-			Command: `kubectl patch etcd/main --subresource=status --type=merge -p '{"status":{"selector":"app=etcd"}}'`,
-			Want:    allowed("patched"),
+			Name: "an administrator writes the status", Before: []Action{mainLeaving}, As: Admin, Command: pretend,
+			Want: refused("status-is-ours", "only the controller can write it", "Change the spec instead, and the controller will update the status"),
 		},
 		{Name: "the controller writes the status", As: Controller, Command: pretend, Want: allowed("patched")},
 		{Name: "the controller writes the object", As: Controller, Command: "kubectl annotate etcd/main example.com/seen=yes", Want: allowed("annotated")},
