@@ -145,7 +145,8 @@ type statusTracer struct {
 	read map[statusPart]bool
 }
 
-// trace returns the paths that an expression's value can come from, such as etcds.status.members. An item has the path of its list.
+// trace returns the paths that an expression's value can come from, such as etcds.status.members. An item has the path of its list,
+// and a map literal has its values' paths after their keys, such as pod=v1/pods.
 func (s statusTracer) trace(e ast.Expr, scope map[string][]string) (paths []string) {
 	switch e.Kind() {
 	case ast.IdentKind:
@@ -160,7 +161,9 @@ func (s statusTracer) trace(e ast.Expr, scope map[string][]string) (paths []stri
 		}
 	case ast.MapKind:
 		for _, entry := range e.AsMap().Entries() {
-			paths = append(paths, s.trace(entry.AsMapEntry().Value(), scope)...)
+			for _, path := range s.trace(entry.AsMapEntry().Value(), scope) {
+				paths = append(paths, strings.Join(stringsIn(entry.AsMapEntry().Key()), "")+"="+path)
+			}
 		}
 	case ast.ComprehensionKind:
 		loop, inner := e.AsComprehension(), maps.Clone(scope)
@@ -213,6 +216,12 @@ func (s statusTracer) selectField(operand ast.Expr, field string, scope map[stri
 	for _, parent := range parents {
 		if parent == liveVar || parent == variablesVar {
 			return scope[parent+"."+field]
+		}
+		if key, path, isEntry := strings.Cut(parent, "="); isEntry {
+			if key == field {
+				paths = append(paths, path)
+			}
+			continue
 		}
 		if resource, isStatus := strings.CutSuffix(parent, ".status"); isStatus && !strings.Contains(resource, ".") {
 			s.read[statusPart{resource: resource, field: field}] = true

@@ -49,6 +49,16 @@ spec:
       of the Etcd. (labels-kept)'
     reason: Forbidden
   - expression: |-
+      request.operation != 'UPDATE' || (
+      !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd' && owner.name == request.name)
+      || object.spec.?selector == oldObject.spec.?selector && object.spec.type != 'ExternalName'
+      )
+    message: 'Changing the selector of an Etcd''s client Service, or making it an
+      ExternalName, is refused: clients would no longer reach etcd, or would write
+      to another cluster. To direct clients elsewhere, create a separate Service.
+      (client-service-spec)'
+    reason: Forbidden
+  - expression: |-
       request.operation != 'DELETE' || (
       !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd')
       )

@@ -63,6 +63,9 @@ rules:
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies]
   resourceNames:
+  - quorate-etcdbackups-status-for-users
+  - quorate-externaletcdbackups-status-for-users
+  - quorate-talosetcdbackups-status-for-users
   - quorate-etcdoperations-for-users
   - quorate-etcdoperations-status-for-users
   - quorate-etcds-for-users
@@ -77,6 +80,9 @@ rules:
   - quorate-persistentvolumes-for-users
   - quorate-poddisruptionbudgets-for-users
   - quorate-pods-for-users
+  - quorate-pods-status-for-users
+  - quorate-networkpolicies-for-users
+  - quorate-secrets-for-users
   - quorate-services-for-users
   - quorate-statefulsets-for-users
   verbs: [get, patch]

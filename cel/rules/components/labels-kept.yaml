@@ -1,6 +1,7 @@
 id: labels-kept
 doc: The labels and the owner reference that identify an Etcd's objects cannot be changed or removed.
-resources: [v1/pods, v1/persistentvolumeclaims, apps/v1/statefulsets, v1/services, v1/configmaps, policy/v1/poddisruptionbudgets]
+resources: [v1/pods, v1/persistentvolumeclaims, apps/v1/statefulsets, v1/services, v1/configmaps, policy/v1/poddisruptionbudgets,
+  networking.k8s.io/v1/networkpolicies]
 operations: [UPDATE]
 expression: |
   ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,

@@ -62,6 +62,9 @@
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies]
   resourceNames:
+  - quorate-etcdbackups-status-for-users
+  - quorate-externaletcdbackups-status-for-users
+  - quorate-talosetcdbackups-status-for-users
   - quorate-etcdoperations-for-users
   - quorate-etcdoperations-status-for-users
   - quorate-etcds-for-users
@@ -76,6 +79,9 @@
   - quorate-persistentvolumes-for-users
   - quorate-poddisruptionbudgets-for-users
   - quorate-pods-for-users
+  - quorate-pods-status-for-users
+  - quorate-networkpolicies-for-users
+  - quorate-secrets-for-users
   - quorate-services-for-users
   - quorate-statefulsets-for-users
   verbs: [get, patch]
