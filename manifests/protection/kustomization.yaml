@@ -3,3 +3,4 @@ kind: Kustomization
 resources:
 - namespaces.yaml
 - policy.yaml
+- priorityclass.yaml

@@ -120,8 +120,9 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		reservations = &m.book
 		reservations.Live, reservations.Writer = r.Live, r.Client
 	}
+	successors := &successor.Checker{State: s, Client: r.Client, Live: r.Live}
 	actor := act.New(s, out, &m.act, act.Clients{
-		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate, Successors: &successor.Checker{State: s, Client: r.Client, Live: r.Live},
+		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate, Successors: successors,
 		Dial: func(ctx context.Context, o etcdclient.Options) (act.Conn, error) { return r.dial(ctx, o) }, Reservations: reservations,
 	})
 	members := &membership.Reconciler{
@@ -149,7 +150,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		overrides:   &overrides.Reconciler{State: s, Out: out, Memory: &m.overrides, Cache: r.Client, Events: r.Events},
 		status:      &status.Reconciler{State: s, Out: out, RunID: runID},
 	}
-	members.CompareSource = f.integrity.SourceProblem
+	members.CompareSource, f.workload.Successors = f.integrity.SourceProblem, successors
 	f.recovery = &recovery.Reconciler{
 		Clients: recovery.Clients{
 			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,

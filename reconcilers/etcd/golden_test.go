@@ -78,7 +78,10 @@ func renderedFor(t *testing.T, input string) string {
 			record(a.(interface{ GetKind() string }).GetKind()+" "+a.(metav1.Object).GetName(), a)
 			return d.apply(ctx, c, a, false)
 		},
-		Create: func(ctx context.Context, c client.WithWatch, o client.Object, _ ...client.CreateOption) error {
+		Create: func(ctx context.Context, c client.WithWatch, o client.Object, options ...client.CreateOption) error {
+			if new(client.CreateOptions).ApplyOptions(options).DryRun != nil {
+				return nil
+			}
 			record("created "+o.GetName(), o)
 			return c.Create(ctx, o)
 		},

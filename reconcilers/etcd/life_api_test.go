@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,6 +52,10 @@ type apiStore struct {
 	leaseErr error
 	// podErr is the answer to the creation of a pod.
 	podErr error
+	// podAdmission, if it is set, changes or refuses a new pod.
+	podAdmission func(*corev1.Pod) error
+	// refusesPriority is a policy that refuses a StatefulSet with a PriorityClass, and admits all pods.
+	refusesPriority bool
 	// forbiddenForVolumes is the verb, get or patch, that is refused for PersistentVolumes.
 	forbiddenForVolumes string
 	// updatePolicy, if it is set, returns why Apply or Patch is forbidden for an existing object.
@@ -159,6 +164,11 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 		for _, p := range all[*corev1.PersistentVolumeClaim](s) {
 			l.Items = append(l.Items, *p.DeepCopy())
 		}
+	case *corev1.ResourceQuotaList:
+		for _, q := range all[*corev1.ResourceQuota](s) {
+			l.Items = append(l.Items, *q.DeepCopy())
+			l.Items[len(l.Items)-1].Status.Used = corev1.ResourceList{corev1.ResourceRequestsMemory: requestedMemory(all[*corev1.Pod](s)...)}
+		}
 	case *eventsv1.EventList:
 		l.Items = s.failedCreate()
 	case *appsv1.StatefulSetList:
@@ -198,10 +208,10 @@ func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.Cr
 	defer s.writing.Unlock()
 	if set, ok := o.(*appsv1.StatefulSet); ok {
 		s.policy.mutateSet(set, true)
-		return admitSet(set, nil)
+		return cmp.Or(s.admitTemplate(set), admitSet(set, nil))
 	}
 	if pod, ok := o.(*corev1.Pod); ok {
-		if err := s.policy.admitNewPod(pod); err != nil {
+		if err := s.admitNewPod(pod); err != nil {
 			return err
 		}
 	}
@@ -218,6 +228,20 @@ func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.Cr
 	stored := o.DeepCopyObject().(client.Object)
 	put(s, stored)
 	o.SetResourceVersion(stored.GetResourceVersion())
+	return nil
+}
+
+func (s *apiStore) admitNewPod(pod *corev1.Pod) error {
+	if err := s.policy.admitNewPod(pod); err != nil || s.podAdmission == nil {
+		return err
+	}
+	return s.podAdmission(pod)
+}
+
+func (s *apiStore) admitTemplate(set *appsv1.StatefulSet) error {
+	if s.refusesPriority && set.Spec.Template.Spec.PriorityClassName != "" {
+		return apierrors.NewForbidden(appsv1.Resource("statefulsets"), set.Name, errors.New(policyDenial))
+	}
 	return nil
 }
 
@@ -364,7 +388,7 @@ func (s *apiStore) Apply(_ context.Context, a runtime.ApplyConfiguration, given 
 	if set, ok := wanted.(*appsv1.StatefulSet); ok {
 		old, _ := have.(*appsv1.StatefulSet)
 		s.policy.mutateSet(set, old == nil)
-		if err := admitSet(set, old); err != nil {
+		if err := cmp.Or(s.admitTemplate(set), admitSet(set, old)); err != nil {
 			return err
 		}
 	}

@@ -96,7 +96,7 @@ func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 	pod.Name, pod.Namespace, pod.CreationTimestamp = name, "plant", metav1.NewTime(l.clock.Now())
 	pod.Labels[appsv1.ControllerRevisionHashLabelKey] = set.Status.UpdateRevision
 	pod.OwnerReferences, pod.Status.Phase = ownersFor(set), corev1.PodPending
-	if l.apiStore.policy.admitNewPod(pod) == nil {
+	if l.apiStore.admitNewPod(pod) == nil {
 		put(l.apiStore, pod)
 	}
 }
@@ -122,7 +122,8 @@ func (l *life) schedule() {
 	for _, pod := range pods {
 		for n := 0; n < l.nodes && pod.Spec.NodeName == ""; n++ {
 			node := fmt.Sprint("node-", n)
-			if !slices.ContainsFunc(pods, func(p *corev1.Pod) bool {
+			hasRoom := l.apiStore.spareNodes()[n].Status.Allocatable.Memory().Cmp(requestedMemory(pod)) >= 0
+			if hasRoom && !slices.ContainsFunc(pods, func(p *corev1.Pod) bool {
 				return p.Spec.NodeName == node && (render.RequiresOwnNode(p) || render.RequiresOwnNode(pod))
 			}) {
 				pod.Spec.NodeName, pod.Status.Conditions = node, nil

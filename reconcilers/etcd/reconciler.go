@@ -120,6 +120,7 @@ func (f *features) steps() []holdableStep {
 		step("record disks", f.volumes.RecordDisks),                       // A recovery is planned from them.
 		step("record other side", f.membership.RecordForeignMembers),      // It asks the agents that have reported a log.
 		step("check Secrets", f.holdUnsafeSecrets),                        // Later steps would give them to pods.
+		step("review defaults", f.workload.ReviewDefaults),                // A restore's pods get them too.
 
 		// Recover. While the cluster is being replaced, no later step runs.
 		step("hold reverted operations", f.reverted.HoldPendingOperations), // It must see the same cache as the next step.

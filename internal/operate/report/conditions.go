@@ -126,7 +126,8 @@ func (c *Summary) addConditions(all []metav1.Condition) {
 			n.State = c.State
 		case condition.Type == v1alpha1.ConditionReconciling:
 			n.Severity, c.ActivityDetail = Busy, condition.Message
-		case condition.Type == v1alpha1.ConditionVersionsSaved, condition.Reason == v1alpha1.ReasonMembersAbandoned:
+		case condition.Type == v1alpha1.ConditionVersionsSaved, condition.Reason == v1alpha1.ReasonMembersAbandoned,
+			condition.Reason == v1alpha1.ReasonPodCannotStart:
 			n.Severity = Warn
 		case condition.Status == metav1.ConditionTrue:
 		case condition.Reason == v1alpha1.ReasonHibernated, condition.Reason == v1alpha1.ReasonDecommissioned:

@@ -1,8 +1,9 @@
 {{- /*
 These objects are not templates. They come from elsewhere in the repository, and are the
 same ones that `kubectl apply -k` installs. The CRDs and the policy that protects them are
-kept on uninstall, because deleting a CRD deletes all its objects. The policies exempt the
-controller by its user name, which contains the release's namespace.
+kept on uninstall, because deleting a CRD deletes all its objects. So is the PriorityClass,
+without which the members' pods cannot be created. The policies exempt the controller by its
+user name, which contains the release's namespace.
 */ -}}
 {{- $header := "(?s)^#.*?\n---\n" }}
 {{- $crds := ternary "*" "quorate.dev_externaletcdbackups" (not .Values.externalBackupsOnly) }}
@@ -26,6 +27,8 @@ controller by its user name, which contains the release's namespace.
 {{- end }}
 ---
 {{ .Files.Get "files/protection/namespaces.yaml" }}
+{{- range list "policy" "priorityclass" }}
 ---
-{{ .Files.Get "files/protection/policy.yaml" | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}
+{{ $.Files.Get (printf "files/protection/%s.yaml" .) | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}
+{{- end }}
 {{- end }}

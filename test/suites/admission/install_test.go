@@ -185,8 +185,9 @@ func TestChart(t *testing.T) {
 		t.Error("a match condition has the user name of another namespace")
 	}
 	helm(t, c, "uninstall", "quorate", "--namespace="+ns)
-	left := strings.Fields(administer(t, c, "get", "crd,validatingadmissionpolicy,validatingadmissionpolicybinding", "-o", "name"))
+	left := strings.Fields(administer(t, c, "get", "crd,priorityclass,validatingadmissionpolicy,validatingadmissionpolicybinding", "-o", "name"))
 	wanted := []string{"validatingadmissionpolicy.admissionregistration.k8s.io/quorate-protection", "validatingadmissionpolicybinding.admissionregistration.k8s.io/quorate-protection"}
+	wanted = append(wanted, "priorityclass.scheduling.k8s.io/quorate-etcd")
 	crds, err := manifests.LoadCRDs()
 	must(t, err)
 	for _, crd := range crds {

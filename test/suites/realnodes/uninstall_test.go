@@ -29,7 +29,7 @@ func TestUninstallAndInstallAgain(t *testing.T) {
 		if rules := script.RulesIn(result.Stderr); !slices.Equal(rules, []string{"delete-wants-annotation"}) {
 			t.Fatalf("%s: the end of all Etcds must be refused, and nothing else: %v", attempt, rules)
 		}
-		for _, kept := range []string{"etcds.quorate.dev", "talosmachines.quorate.dev", "quorate-system"} {
+		for _, kept := range []string{"etcds.quorate.dev", "talosmachines.quorate.dev", "quorate-system", "quorate-etcd"} {
 			if !strings.Contains(result.Stderr, kept+" is refused") {
 				t.Errorf("%s: %s is not kept", attempt, kept)
 			}

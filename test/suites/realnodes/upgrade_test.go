@@ -244,6 +244,7 @@ func removeQuorate(t *testing.T) {
 		}
 	}
 	kubectl(t, "annotate", "namespace", "quorate-system", word)
+	kubectl(t, "annotate", "priorityclass", "--selector=app.kubernetes.io/name=quorate", word) // Earlier releases have none.
 	kubectl(t, "delete", "-k", manifests(), "--ignore-not-found", "--wait=false")
 	for _, kind := range []string{"validatingadmissionpolicy", "validatingadmissionpolicybinding"} {
 		kubectl(t, "patch", kind, "quorate-protection", "--type=merge", "-p", `{"metadata":{"finalizers":null}}`)

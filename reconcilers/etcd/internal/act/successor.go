@@ -211,6 +211,11 @@ func (a *Actor) findCause(last *failedCheck, action, template string, run func()
 	return last.cause
 }
 
+// HasObstacle reports whether a check of successors keeps failing, for whichever action.
+func (a *Actor) HasObstacle() bool {
+	return a.memory.lastFailure.cause != "" && a.state.Clock.Since(a.memory.lastFailure.at) < 2*maxRecheck
+}
+
 func (a *Actor) report(obstacle *Obstacle) error {
 	if obstacle == nil {
 		return nil

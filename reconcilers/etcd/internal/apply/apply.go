@@ -77,7 +77,7 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 	if err := a.checkAdoption(ctx, current); err != nil {
 		return false, fmt.Errorf("%s: %w", what, err)
 	}
-	if a.State.Set != nil && movesSidecar(a.State.Set, wanted) { // The cached one is trimmed.
+	if a.State.Set != nil && losesFields(a.State.Set, wanted) { // The cached one is trimmed.
 		if err := a.takeOverTemplate(ctx, client.ObjectKeyFromObject(wanted)); err != nil {
 			return false, fmt.Errorf("take over the fields of %s: %w", what, err)
 		}
@@ -120,17 +120,19 @@ func (a *Applier) send(ctx context.Context, current, wanted client.Object, optio
 	return body.GetResourceVersion(), err
 }
 
-// movesSidecar reports whether a StatefulSet has the sidecar among its init containers, and is to lose it there.
-func movesSidecar(current *appsv1.StatefulSet, wanted client.Object) bool {
+// losesFields reports whether a StatefulSet is to lose a default, or the sidecar among its init containers.
+func losesFields(current *appsv1.StatefulSet, wanted client.Object) bool {
 	has := func(set *appsv1.StatefulSet) bool {
 		return slices.ContainsFunc(set.Spec.Template.Spec.InitContainers, func(c corev1.Container) bool { return c.Name == render.GuardContainer })
 	}
 	next, ok := wanted.(*appsv1.StatefulSet)
-	return ok && has(current) && !has(next)
+	return ok && (has(current) && !has(next) || slices.ContainsFunc(render.AllDefaults, func(d render.Default) bool {
+		return d.IsIn(current.Spec.Template.Annotations) && !d.IsIn(next.Spec.Template.Annotations)
+	}))
 }
 
 // takeOverTemplate takes the fields of whoever has created a StatefulSet's sidecar, such as a backup tool. Applying
-// removes no field that has another owner, and a template with two containers of one name is invalid.
+// removes no field that has another owner, so a default would stay, and a moved sidecar would appear twice.
 func (a *Applier) takeOverTemplate(ctx context.Context, key client.ObjectKey) error {
 	live := &appsv1.StatefulSet{}
 	if err := a.Live.Get(ctx, key, live); err != nil { // The cache drops these managed fields.

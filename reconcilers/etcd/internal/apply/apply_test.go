@@ -47,3 +47,24 @@ func TestSidecarLeavesTheInitContainersWhoeverCreatedThem(t *testing.T) {
 		t.Errorf("the containers are %v, want %v", names, want)
 	}
 }
+
+func TestDefaultsLeaveTheTemplateWhoeverCreatedIt(t *testing.T) {
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main", UID: "etcd"}}
+	s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}}
+	s.Set = render.StatefulSet(render.Params{Names: s.Names, Defaults: render.AllDefaults}, 3)
+	server := fake.NewClientBuilder().WithReturnManagedFields().Build()
+	if err := server.Create(t.Context(), s.Set.DeepCopy(), client.FieldOwner("backup-tool")); err != nil {
+		t.Fatal(err)
+	}
+	a := &Applier{State: s, Memory: Memory{}, Client: server, Live: server}
+	if _, err := a.Apply(t.Context(), render.StatefulSet(render.Params{Names: s.Names}, 3)); err != nil {
+		t.Fatal(err)
+	}
+	got := &appsv1.StatefulSet{}
+	if err := server.Get(t.Context(), client.ObjectKeyFromObject(s.Set), got); err != nil {
+		t.Fatal(err)
+	}
+	if pod := got.Spec.Template.Spec; pod.PriorityClassName != "" || len(pod.Containers[0].Resources.Requests) > 0 {
+		t.Errorf("the template has kept the class %q and the requests %v", pod.PriorityClassName, pod.Containers[0].Resources.Requests)
+	}
+}

@@ -31,7 +31,8 @@ type budget struct {
 
 func budgetOf(s *state.Observed) budget {
 	size := max(s.Recorded().Size(), s.Replicas())
-	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() || s.IsPaused() { // A scale-out waits for these to end.
+	// A scale-out waits for these to end.
+	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() || s.HoldsOmittedRequests() || s.IsPaused() {
 		size = s.Recorded().Size()
 	}
 	unreliable := unreliablePods(s)

@@ -23,7 +23,7 @@ const DefaultRelease = "3.6.16"
 // Params returns the inputs of the pod template. It reports a requested release that the cluster cannot run.
 func Params(s *state.Observed, out *state.Outcome) render.Params {
 	p := render.Params{Names: s.Names, AgentImage: s.AgentImage, Quota: Quota(s), TrustedCAs: s.TrustedCAs, TokenKeyHash: s.TokenKeyHash, Options: options(s)}
-	p.HostsFile = mountsHostsFile(s)
+	p.HostsFile, p.Defaults = mountsHostsFile(s), Defaults(s)
 	p.EtcdImage, p.Release = RequestedImage(s)
 	image, release := render.EtcdImageOf(s.Set), render.ReleaseOf(s.Set)
 	if image == "" {
@@ -45,6 +45,12 @@ func Params(s *state.Observed, out *state.Outcome) render.Params {
 	}
 	p.EtcdImage, p.Release = image, release
 	return p
+}
+
+// Defaults returns the defaults that the pods get. Only the status says which ones are omitted, so the pod
+// template does not depend on what a check finds in this reconcile, or on what this process remembers.
+func Defaults(s *state.Observed) []render.Default {
+	return slices.DeleteFunc(s.Names.ApplicableDefaults(), func(d render.Default) bool { return s.IsTrue(d.Condition()) })
 }
 
 // mountsHostsFile needs proof that the agent writes the file, because --agent-image may name an older release.

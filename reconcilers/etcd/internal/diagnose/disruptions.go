@@ -70,7 +70,7 @@ func ownDisplacement(pod *corev1.Pod) (e state.Event) {
 // displacement is zero unless the event is an eviction by the kubelet or a preemption.
 func displacement(s *state.Observed, pod *corev1.Pod, e state.Event) Disruption {
 	note := afterColon(strings.TrimRight(e.Note, ". "))
-	class := "spec.pod.priorityClassName, which is " + cmp.Or(podSettings(s).PriorityClassName, "not set")
+	class := "spec.pod.priorityClassName, which is " + cmp.Or(pod.Spec.PriorityClassName, "not set")
 	switch e.Reason {
 	case state.ReasonEvicted:
 		remedy := "Free that resource on the node. To have other pods evicted first, raise " + class

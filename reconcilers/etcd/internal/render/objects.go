@@ -149,7 +149,8 @@ func PDB(n Names, minAvailable int) *policyv1.PodDisruptionBudget {
 func SeedPod(p Params, job seed.Job, pvc, identity string) *corev1.Pod {
 	run := container(SeedContainer, p.AgentImage, "/quorate", seed.Role, dataDir, identityDir+"/"+v1alpha1.KeyIdentity, corev1.TerminationMessagePathDefault)
 	run.Env = []corev1.EnvVar{{Name: seed.JobVariable, Value: string(mustJSON(job))}, agentAddress}
-	run.Resources = etcdResources(p.podSettings()) // It opens the database as etcd does.
+	// It opens the database as etcd does. By default it requests only as much as an agent, so it fits wherever a member would.
+	run.Resources = p.resourcesWith(agentResources(p.podSettings()).Requests)
 	run.VolumeMounts = []corev1.VolumeMount{{Name: DataVolume, MountPath: dataMount}}
 	volumes := []corev1.Volume{{Name: DataVolume, VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: pvc}}}}
 	if identity != "" {

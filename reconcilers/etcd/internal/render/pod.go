@@ -84,6 +84,8 @@ type Params struct {
 	Options Options
 	// HostsFile mounts agent.HostsFile. etcd cannot start unless the agent has written that file.
 	HostsFile bool
+	// Defaults are those of ApplicableDefaults that the pods get.
+	Defaults []Default
 }
 
 // TemplateHash changes when a new manager renders pods differently, even with the same images. Such
@@ -95,7 +97,9 @@ var TemplateHash = sync.OnceValue(func() string {
 	sample.Spec.Etcd = &v1alpha1.EtcdConfig{
 		ClientTLS: &v1alpha1.ClientTLS{ServerSecretRef: ref, ClientSecretRef: ref}, PeerTLS: &v1alpha1.PeerTLS{SecretRef: ref},
 	}
-	sum := sha256.Sum256(mustJSON(podTemplate(Params{Names: Names{sample}, Release: guard.ReleaseOf("1.0.0"), Quota: guard.DefaultQuota})))
+	p := Params{Names: Names{sample}, Release: guard.ReleaseOf("1.0.0"), Quota: guard.DefaultQuota}
+	p.Defaults = p.ApplicableDefaults()
+	sum := sha256.Sum256(mustJSON(podTemplate(p)))
 	return fmt.Sprintf("%s%x", TemplateHashPrefix, sum[:8])
 })
 
@@ -134,6 +138,7 @@ func podTemplate(p Params) corev1.PodTemplateSpec {
 		t.Annotations[SpecOptionsAnnotation] = p.Options.Hash()
 	}
 	addPodSettings(&t, p.Names)
+	addDefaults(&t, p)
 	addPlacement(&t.Spec, p.Names)
 	return t
 }
@@ -206,7 +211,7 @@ func guardContainer(p Params) corev1.Container {
 
 func etcdContainer(p Params) corev1.Container {
 	out := container(EtcdContainer, p.EtcdImage, "etcd", "--config-file="+etcdConfigFile)
-	out.VolumeMounts, out.Resources = mounts(p.Names, false), etcdResources(p.podSettings())
+	out.VolumeMounts, out.Resources = mounts(p.Names, false), p.resourcesWith(defaultRequests)
 	if p.HostsFile {
 		out.VolumeMounts = append(out.VolumeMounts, corev1.VolumeMount{Name: runVolume, SubPath: agent.HostsFile, MountPath: "/etc/hosts", ReadOnly: true})
 	}

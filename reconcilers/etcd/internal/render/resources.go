@@ -1,18 +1,36 @@
 package render
 
 import (
+	"maps"
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// etcdResources has no default limits, because etcd would be killed exactly when it is busiest.
-func etcdResources(s v1alpha1.PodSettings) corev1.ResourceRequirements {
-	if s.Resources == nil {
-		return corev1.ResourceRequirements{}
+// etcdResources has no default limits, because etcd would be killed exactly when it is busiest. A resource
+// with a limit gets no default request, because Kubernetes then requests the limit.
+func etcdResources(s v1alpha1.PodSettings, defaults corev1.ResourceList) corev1.ResourceRequirements {
+	own := ptr.Deref(s.Resources, v1alpha1.PodResources{})
+	out := corev1.ResourceRequirements{Requests: corev1.ResourceList{}, Limits: resourceList(own.Limits)}
+	for name, amount := range defaults {
+		if _, limited := out.Limits[name]; !limited {
+			out.Requests[name] = amount
+		}
 	}
-	return corev1.ResourceRequirements{Requests: resourceList(s.Resources.Requests), Limits: resourceList(s.Resources.Limits)}
+	maps.Copy(out.Requests, resourceList(own.Requests))
+	return out
+}
+
+// resourcesWith returns etcdResources, with these requests if the pods get default requests.
+func (p Params) resourcesWith(defaults corev1.ResourceList) corev1.ResourceRequirements {
+	if !slices.Contains(p.Defaults, DefaultRequests) {
+		defaults = nil
+	}
+	return etcdResources(p.podSettings(), defaults)
 }
 
 // agentResources has default limits, so that a ResourceQuota on limits admits the pods. If the spec

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
@@ -83,7 +84,7 @@ func (p *placement) move(ctx context.Context, next Successor, volumes []*corev1.
 }
 
 // place gives a successor the first of the selected nodes that can take it. Otherwise it returns the
-// obstacle on the first node that can mount one of the volumes.
+// obstacle on the first node that only lacks room, or else on the first that can mount one of the volumes.
 func (p *placement) place(ctx context.Context, next Successor, volumes []*corev1.PersistentVolume, options ...client.ListOption) (placed bool, obstacle string, err error) {
 	inspected := 0
 	isLast := func(node corev1.Node) bool {
@@ -92,7 +93,9 @@ func (p *placement) place(ctx context.Context, next Successor, volumes []*corev1
 		}
 		why := WhyNotOn(&node, next.Pod, p.members)
 		if why == "" {
-			inspected++
+			if inspected++; inspected == 1 {
+				obstacle = ""
+			}
 			why, err = p.whyNoRoom(ctx, &node, next)
 		}
 		if placed = why == "" && err == nil; placed {
@@ -172,10 +175,10 @@ func WhyNotOn(node *corev1.Node, pod *corev1.Pod, members []corev1.Pod) string {
 }
 
 // whyNoRoom is empty if a node has the CPU and memory that a successor requests. Pods with a lower
-// priority do not count, because the scheduler preempts them.
+// priority do not count if the scheduler would preempt them.
 func (p *placement) whyNoRoom(ctx context.Context, node *corev1.Node, next Successor) (string, error) {
-	wanted := requestsOf(next.Pod)
-	if old := p.State.Pod(next.Ordinal); old != nil && old.Spec.NodeName == node.Name && exceeded(wanted, requestsOf(old)) == "" {
+	wanted, old := requestsOf(next.Pod), p.State.Pod(next.Ordinal)
+	if old != nil && old.Spec.NodeName == node.Name && exceeded(wanted, requestsOf(old)) == "" {
 		return "", nil
 	}
 	free := node.Status.Allocatable.DeepCopy()
@@ -196,20 +199,36 @@ func (p *placement) whyNoRoom(ctx context.Context, node *corev1.Node, next Succe
 		for i := range pods.Items {
 			pod := &pods.Items[i]
 			isMember := slices.ContainsFunc(p.State.Pods, func(m corev1.Pod) bool { return m.UID == pod.UID })
-			hasEnded := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-			if !isMember && !hasEnded && corev1helpers.PodPriority(pod) >= corev1helpers.PodPriority(next.Pod) {
+			if !isMember && !hasEnded(pod) && !canPreempt(next.Pod, pod) {
 				subtract(pod)
 			}
 		}
 		return true
 	}, client.MatchingFields{"spec.nodeName": node.Name})
-	if err != nil && !apierrors.IsForbidden(err) { // A manager that is confined to some namespaces knows only the node's size.
+	switch rejection := diagnose.Unschedulable(old); {
+	case err != nil && !apierrors.IsForbidden(err):
 		return "", fmt.Errorf("list the pods of node %s: %w", node.Name, err)
+	case err != nil && rejection != nil: // A confined manager knows only the node's size, and what the scheduler has said.
+		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+			if amount := wanted[name]; strings.Contains(rejection.Message, "Insufficient "+string(name)) && amount.Cmp(requestsOf(old)[name]) >= 0 {
+				return "has insufficient " + string(name), nil
+			}
+		}
 	}
 	if name := exceeded(wanted, free); name != "" {
 		return "has insufficient " + string(name), nil
 	}
 	return "", nil
+}
+
+func hasEnded(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+// canPreempt also checks the class, because a pod that no dry run has admitted lacks its preemption policy.
+func canPreempt(pod, victim *corev1.Pod) bool {
+	return pod.Spec.PriorityClassName != render.PriorityClass && ptr.Deref(pod.Spec.PreemptionPolicy, "") != corev1.PreemptNever &&
+		corev1helpers.PodPriority(pod) > corev1helpers.PodPriority(victim)
 }
 
 func requestsOf(pod *corev1.Pod) corev1.ResourceList {

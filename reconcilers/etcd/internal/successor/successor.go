@@ -54,6 +54,16 @@ func Of(n render.Names, set *appsv1.StatefulSet, ordinal int) Successor {
 	return Successor{Pod: pod, Ordinal: ordinal}
 }
 
+// Planned returns the StatefulSet that p gives, as the owner of successors. The live one may be missing, or have an older template.
+func Planned(s *state.Observed, p render.Params) *appsv1.StatefulSet {
+	set := render.StatefulSet(p, s.Replicas())
+	set.UID = s.Etcd.UID // An owner reference needs one.
+	if s.Set != nil {
+		set.UID = s.Set.UID
+	}
+	return set
+}
+
 // Checker checks the successors of one Etcd's pods.
 type Checker struct {
 	State  *state.Observed
@@ -150,14 +160,36 @@ func withMutationsOf(old, pod *corev1.Pod) *corev1.Pod {
 	if old == nil {
 		old = &corev1.Pod{}
 	}
+	old = withoutDefaults(old)
 	out.Spec.InitContainers = withResourcesOf(old.Spec.InitContainers, out.Spec.InitContainers)
 	out.Spec.Containers = withResourcesOf(old.Spec.Containers, out.Spec.Containers)
 	out.Spec.Overhead, out.Spec.Tolerations = old.Spec.Overhead, append(out.Spec.Tolerations, old.Spec.Tolerations...)
 	out.Spec.PriorityClassName = cmp.Or(out.Spec.PriorityClassName, old.Spec.PriorityClassName)
 	if out.Spec.PriorityClassName == old.Spec.PriorityClassName {
-		out.Spec.Priority = old.Spec.Priority
+		out.Spec.Priority, out.Spec.PreemptionPolicy = old.Spec.Priority, old.Spec.PreemptionPolicy
 	}
 	return out
+}
+
+// withoutDefaults keeps Quorate's own defaults from being taken for what admission has added.
+func withoutDefaults(pod *corev1.Pod) *corev1.Pod {
+	out := pod.DeepCopy()
+	if render.DefaultPriority.IsIn(pod.Annotations) {
+		out.Spec.PriorityClassName, out.Spec.Priority, out.Spec.PreemptionPolicy = "", nil, nil
+	}
+	if render.DefaultRequests.IsIn(pod.Annotations) {
+		clear(etcdRequestsOf(out))
+	}
+	return out
+}
+
+func etcdRequestsOf(pod *corev1.Pod) corev1.ResourceList {
+	for _, c := range pod.Spec.Containers {
+		if c.Name == render.EtcdContainer {
+			return c.Resources.Requests
+		}
+	}
+	return nil
 }
 
 func withResourcesOf(old, containers []corev1.Container) []corev1.Container {

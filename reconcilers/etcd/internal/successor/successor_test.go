@@ -32,6 +32,8 @@ type world struct {
 	class *string
 	// createErr and pvcErr answer the dry runs of pods and of PVCs, and listErr the lists.
 	createErr, pvcErr, listErr error
+	// isConfined forbids listing the pods of a node.
+	isConfined bool
 }
 
 func newWorld() *world {
@@ -89,6 +91,13 @@ func (w *world) limitPVCs(hard string) {
 	w.pvcErr = apierrors.NewForbidden(corev1.Resource("persistentvolumeclaims"), "data-main-0", errors.New("exceeded quota: small, requested: persistentvolumeclaims=1"))
 }
 
+// reject makes the old pod one that the scheduler finds no node for, and confines the manager.
+func (w *world) reject(message string) {
+	w.tieVolume()
+	w.isConfined, w.old.Spec.NodeName = true, ""
+	w.old.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: message}}
+}
+
 func (w *world) mountSecret(optional bool) {
 	w.next.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
 		SecretName: "tls", Optional: &optional, Items: []corev1.KeyToPath{{Key: "tls.key"}},
@@ -109,6 +118,9 @@ func (w *world) check(ctx context.Context) error {
 				return w.pvcErr
 			},
 			List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+				if _, isPods := list.(*corev1.PodList); isPods && w.isConfined {
+					return apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("the manager is confined"))
+				}
 				return errors.Join(w.listErr, c.List(ctx, list, options...))
 			},
 		}).Build()
@@ -150,6 +162,11 @@ func TestCheck(t *testing.T) {
 			w.next.Spec.PriorityClassName = "high"
 			w.fillQuota("1Gi").Spec.Scopes = []corev1.ResourceQuotaScope{corev1.ResourceQuotaScopePriorityClass}
 		}, "ResourceQuota small would be exceeded by requests.memory=1Gi"},
+		"quota of the default class that the pod has lost": {func(w *world) {
+			w.old.Annotations = map[string]string{render.DefaultsAnnotation: string(render.DefaultPriority)}
+			w.old.Spec.PriorityClassName = render.PriorityClass
+			w.fillQuota("2Gi").Spec.Scopes = []corev1.ResourceQuotaScope{corev1.ResourceQuotaScopePriorityClass}
+		}, ""},
 		"quota that only the old PVC fills": {func(w *world) { w.limitPVCs("3") }, ""},
 		"quota of PVCs that is overdrawn":   {func(w *world) { w.limitPVCs("2") }, "ResourceQuota small would be exceeded by persistentvolumeclaims=1"},
 		"quota and an injected toleration": {func(w *world) {
@@ -195,6 +212,20 @@ func TestCheck(t *testing.T) {
 			w.request("2Gi")
 			w.next.Spec.Priority, w.others = new(int32(10)), append(w.others, newPod("neighbour", "home", "3Gi"))
 		}, ""},
+		"larger pod that may not preempt": {func(w *world) {
+			w.tieVolume()
+			w.request("2Gi")
+			w.next.Spec.Priority, w.others = new(int32(10)), append(w.others, newPod("neighbour", "home", "3Gi"))
+			w.next.Spec.PreemptionPolicy = new(corev1.PreemptNever)
+		}, "node home has insufficient memory" + stuck},
+		"confined manager and a pod that the scheduler has rejected": {func(w *world) {
+			w.reject("1 Insufficient memory")
+		}, "node home has insufficient memory" + stuck},
+		"confined manager and a smaller pod": {func(w *world) {
+			w.reject("1 Insufficient memory")
+			w.request("512Mi")
+		}, ""},
+		"confined manager and another rejection": {func(w *world) { w.reject("1 node(s) had untolerated taint") }, ""},
 		"same pod on a full node": {func(w *world) {
 			w.tieVolume()
 			w.others = append(w.others, newPod("neighbour", "home", "3Gi"))

@@ -187,7 +187,7 @@ spec:
         quorate.dev/agent-image: quorate:1
         quorate.dev/etcd-image: etcd:v3.7.3
         quorate.dev/options: 7ae3ee0e84440ab5
-        quorate.dev/template: template:b1c404a6e81780d2
+        quorate.dev/template: template:33616afca931e464
         quorate.dev/trusted: 'client: ca.example.com (db9f5e20); peer: peer.example.com
           (949b3951)'
       labels:

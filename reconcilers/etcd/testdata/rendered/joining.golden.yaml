@@ -170,9 +170,10 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/agent-image: quorate:1
+        quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: registry.example.com/etcd:custom
         quorate.dev/options: 11fab5982fdf4714
-        quorate.dev/template: template:b1c404a6e81780d2
+        quorate.dev/template: template:33616afca931e464
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate
@@ -209,7 +210,10 @@ spec:
           name: client
         - containerPort: 2380
           name: peer
-        resources: {}
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -312,6 +316,7 @@ spec:
         - mountPath: /etc/quorate
           name: config
           readOnly: true
+      priorityClassName: quorate-etcd
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch

@@ -179,9 +179,10 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/agent-image: quorate:1
+        quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: etcd:v3.6.16
         quorate.dev/options: 8dbb30b468a03efd
-        quorate.dev/template: template:b1c404a6e81780d2
+        quorate.dev/template: template:33616afca931e464
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate
@@ -218,7 +219,10 @@ spec:
           name: client
         - containerPort: 2380
           name: peer
-        resources: {}
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -323,6 +327,7 @@ spec:
         - mountPath: /etc/quorate
           name: config
           readOnly: true
+      priorityClassName: quorate-etcd
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch

@@ -50,9 +50,10 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/agent-image: quorate:1
+        quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: etcd:v3.6.16
         quorate.dev/options: 11fab5982fdf4714
-        quorate.dev/template: template:b1c404a6e81780d2
+        quorate.dev/template: template:33616afca931e464
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate
@@ -92,6 +93,8 @@ spec:
         resources:
           limits:
             memory: 1Gi
+          requests:
+            cpu: 100m
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -196,6 +199,7 @@ spec:
         - mountPath: /etc/quorate
           name: config
           readOnly: true
+      priorityClassName: quorate-etcd
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -253,6 +257,7 @@ metadata:
     cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
     karpenter.sh/do-not-disrupt: "true"
     quorate.dev/agent-image: quorate:1
+    quorate.dev/defaults: priority,requests
     quorate.dev/etcd-image: etcd:v3.6.16
     quorate.dev/options: 11fab5982fdf4714
     quorate.dev/seed: recover 0  0
@@ -290,6 +295,8 @@ spec:
     resources:
       limits:
         memory: 1Gi
+      requests:
+        cpu: 10m
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -301,6 +308,7 @@ spec:
     - mountPath: /var/lib/etcd
       name: data
   enableServiceLinks: false
+  priorityClassName: quorate-etcd
   restartPolicy: OnFailure
   securityContext:
     fsGroup: 65532

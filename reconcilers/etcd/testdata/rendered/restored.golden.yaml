@@ -183,9 +183,10 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/agent-image: quorate:1
+        quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: etcd:v3.5.35
         quorate.dev/options: 65109b98f282bc86
-        quorate.dev/template: template:b1c404a6e81780d2
+        quorate.dev/template: template:33616afca931e464
         quorate.dev/trusted: 'client: server.example.com (b37d5480)'
       labels:
         app.kubernetes.io/instance: main
@@ -223,7 +224,10 @@ spec:
           name: client
         - containerPort: 2380
           name: peer
-        resources: {}
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -345,6 +349,7 @@ spec:
         - mountPath: /etc/etcd/agent-tls
           name: agent-tls
           readOnly: true
+      priorityClassName: quorate-etcd
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch

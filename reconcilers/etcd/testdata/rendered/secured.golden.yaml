@@ -206,10 +206,11 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/agent-image: quorate:1
+        quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: etcd:v3.6.16
         quorate.dev/options: 34476c47f968dfaf
         quorate.dev/spec-options: 486191549ee0734c
-        quorate.dev/template: template:b1c404a6e81780d2
+        quorate.dev/template: template:33616afca931e464
         quorate.dev/token-key: 992a93455c71fedd
         quorate.dev/trusted: 'client: server.example.com (b37d5480)'
       labels:
@@ -258,7 +259,10 @@ spec:
           name: peer
         - containerPort: 2381
           name: metrics
-        resources: {}
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -395,6 +399,7 @@ spec:
         - mountPath: /etc/etcd/login
           name: login
           readOnly: true
+      priorityClassName: quorate-etcd
       securityContext:
         fsGroupChangePolicy: OnRootMismatch
         runAsNonRoot: true

@@ -173,11 +173,7 @@ func (c checks) stopObstacle(ctx context.Context, isStaged bool) *act.Obstacle {
 	params.EtcdImage, params.Release = desired.RequestedImage(s)
 	params.HostsFile = params.HostsFile || isStaged
 	ordinal, _ := s.Names.Ordinal(c.plan.Founder.Name)
-	set := render.StatefulSet(params, s.Replicas())
-	set.UID = s.Etcd.UID // An owner reference needs one.
-	if s.Set != nil {
-		set.UID = s.Set.UID
-	}
+	set := successor.Planned(s, params)
 	seedPod := render.SeedPod(params, seed.Job{}, s.Names.PVC(ordinal), c.identity())
 	leaving, _ := helperPods(c).preparing(ctx)                        // Without them, the check is only stricter.
 	leaving = slices.DeleteFunc(leaving, func(pod *corev1.Pod) bool { // A pod that has ended frees no more quota.

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
 // Canary decides when an Etcd gets a pod template with new images.
@@ -38,6 +39,7 @@ type Canary interface {
 type Memory struct {
 	// hasNoNetworkPolicy records that the Etcd is known to own no NetworkPolicy.
 	hasNoNetworkPolicy bool
+	reviews            reviews
 }
 
 // Reconciler has the workload steps for one reconcile.
@@ -50,6 +52,8 @@ type Reconciler struct {
 	Apply   *apply.Applier
 	Act     *act.Actor
 	Canary  Canary
+	// Successors finds the defaults that keep pods from starting.
+	Successors *successor.Checker
 	// ManagerNamespace is where the pods run that a NetworkPolicy admits as the manager.
 	ManagerNamespace string
 
