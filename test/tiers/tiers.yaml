@@ -42,8 +42,10 @@ packages:
       TestMemberIsNotRemovedForAVolumeThatCannotExist: 5
       TestMembersRunOutOfMemory: 5
       TestMigrationFromBitnami: 6
+      TestNodesOfDeadMembers: 6
       TestObstacles: 7
       TestRecorderCatchesUpOnlyOnASmallBacklog: 6
+      TestRequestsThatStopHealthyMembers: 9
       TestRestoreWithADeadNodeStopsNothing: 6
       TestRestoreFromAnUnreachableStoreStopsNothing: 7
       TestRestoreAfterAllVolumesAreDestroyed: 6

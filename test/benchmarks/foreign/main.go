@@ -1,7 +1,7 @@
-// Command foreign measures what Quorate's admission costs objects that are not its own. It deletes
-// pods and scales a StatefulSet at two API servers in turn, one with Quorate and one without.
+// Command foreign measures what Quorate's admission costs objects that are not its own. It deletes pods, scales a StatefulSet,
+// sends a kubelet's heartbeats and labels a Node, at two API servers in turn, one with Quorate and one without.
 //
-// Most of the cost is the API server matching each request: the ratios are 1.08 with the manager
+// For pods and StatefulSets, most of the cost is the API server matching each request: the ratios are 1.08 with the manager
 // stopped, about 1.05 without the policies, and 1.01 without the webhooks too. Neither
 // matchPolicy: Exact nor a single match condition for the scale webhook changes them.
 //
@@ -17,9 +17,11 @@ import (
 	"os"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
@@ -48,12 +50,40 @@ spec:
 // operations return how long their nth request took.
 var operations = []struct {
 	name string
-	do   func(ctx context.Context, c *cluster.Cluster, n int) (time.Duration, error)
-}{{"delete a foreign pod", deletePod}, {"scale a foreign StatefulSet", scale}}
+	goal float64
+	do   func(ctx context.Context, s *side, n int) (time.Duration, error)
+}{
+	{"delete a foreign pod", 1.1, deletePod},
+	{"scale a foreign StatefulSet", 1.03, scale},
+	{"renew a Node's Lease", 1.1, renewLease},
+	{"patch a Node's status", 1.1, patchNodeStatus},
+	{"change a Node's label", 1.1, labelNode},
+}
+
+// side is one of the two API servers.
+type side struct {
+	admin, kubelet kubernetes.Interface
+	// lease is the Node's, as the kubelet has last written it.
+	lease *coordinationv1.Lease
+}
+
+func newSide(ctx context.Context, c *cluster.Cluster) (*side, error) {
+	// These API servers have no Node authorizer, so the kubelet gets its rights from the second group.
+	kubelet, err := c.AddUser("system:node:"+nodeName, "system:nodes", "system:masters")
+	if err != nil {
+		return nil, err
+	}
+	s := &side{admin: c.Client()}
+	if s.kubelet, err = kubernetes.NewForConfig(kubelet.Config); err != nil {
+		return nil, err
+	}
+	return s, errors.Join(c.Apply(ctx, objects), s.registerNode(ctx))
+}
 
 // result has the latencies of one operation in microseconds: with Quorate, then without.
 type result struct {
 	Name   string       `json:"name"`
+	Goal   float64      `json:"goal"`
 	Micros [2][]float64 `json:"micros"`
 }
 
@@ -70,22 +100,24 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, without.Stop()) }()
-	sides := [2]*cluster.Cluster{with.Cluster, without}
-	if err := errors.Join(with.Apply(ctx, objects), without.Apply(ctx, objects)); err != nil {
-		return err
+	var sides [2]*side
+	for i, c := range []*cluster.Cluster{with.Cluster, without} {
+		if sides[i], err = newSide(ctx, c); err != nil {
+			return err
+		}
 	}
 	var results []result
 	for _, operation := range operations {
 		fmt.Fprintf(os.Stderr, "measuring: %s …\n", operation.name)
-		r := result{Name: operation.name}
+		r := result{Name: operation.name, Goal: operation.goal}
 		for n := range warmUp + requests {
-			for _, side := range rand.Perm(len(sides)) {
-				took, err := operation.do(ctx, sides[side], n)
+			for _, i := range rand.Perm(len(sides)) {
+				took, err := operation.do(ctx, sides[i], n)
 				if err != nil {
 					return fmt.Errorf("%s: %w", operation.name, err)
 				}
 				if n >= warmUp {
-					r.Micros[side] = append(r.Micros[side], float64(took.Nanoseconds())/1e3)
+					r.Micros[i] = append(r.Micros[i], float64(took.Nanoseconds())/1e3)
 				}
 			}
 		}
@@ -94,8 +126,8 @@ func run(ctx context.Context) (err error) {
 	return json.NewEncoder(os.Stdout).Encode(results)
 }
 
-func deletePod(ctx context.Context, c *cluster.Cluster, n int) (time.Duration, error) {
-	pods, name := c.Client().CoreV1().Pods(namespace), fmt.Sprint("web-", n)
+func deletePod(ctx context.Context, s *side, n int) (time.Duration, error) {
+	pods, name := s.admin.CoreV1().Pods(namespace), fmt.Sprint("web-", n)
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"app": "web"}},
 		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "web"}}},
@@ -109,8 +141,8 @@ func deletePod(ctx context.Context, c *cluster.Cluster, n int) (time.Duration, e
 }
 
 // scale sends the request that kubectl scale sends.
-func scale(ctx context.Context, c *cluster.Cluster, n int) (time.Duration, error) {
-	request := c.Client().AppsV1().RESTClient().Patch(types.MergePatchType).Namespace(namespace).Resource("statefulsets").Name("web").
+func scale(ctx context.Context, s *side, n int) (time.Duration, error) {
+	request := s.admin.AppsV1().RESTClient().Patch(types.MergePatchType).Namespace(namespace).Resource("statefulsets").Name("web").
 		SubResource("scale").Body(fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, 2+n%2))
 	began := time.Now()
 	err := request.Do(ctx).Error()

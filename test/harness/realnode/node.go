@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -71,6 +72,15 @@ func (c *Cluster) signal(ctx context.Context, node, containerID, signal string) 
 	}
 	_, err := c.Exec(ctx, node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", signal, id)
 	return err
+}
+
+// FreezeKubelet stops a node's kubelet with SIGSTOP, until resume is called. The pods keep running, and nobody reports on them.
+func (c *Cluster) FreezeKubelet(ctx context.Context, node string) (resume func(context.Context) error, _ error) {
+	send := func(ctx context.Context, signal string) error {
+		_, err := c.Exec(ctx, node, "/bin/sh", "-c", `kill -s "$0" "$(cat "$1")"`, signal, filepath.Join(c.claim.dir, node, "kubelet.pid"))
+		return err
+	}
+	return func(ctx context.Context) error { return send(ctx, "CONT") }, send(ctx, "STOP")
 }
 
 // Partition drops all traffic between a node and the rest of the cluster, until heal is called.

@@ -45,21 +45,34 @@ func componentsOf(t *testing.T) (ns string, outcome func(line string) string) {
 	ns = namespace(t)
 	e := given(t, etcd(ns, "main", 1), script.State{ClusterID: "c1", Members: []v1alpha1.EtcdMember{{Name: "main-0", ID: "a0", Role: v1alpha1.RoleVoter, Healthy: true}}})
 	kubectl(t, world.Admin, ns, fmt.Sprintf(onlyMember, e.UID), "apply", "-f", "-")
-	return ns, func(line string) string {
-		result := tryKubectl(t, world.Admin, ns, "", append(strings.Fields(line), "--dry-run=server")...)
-		rules := strings.Join(script.RulesIn(result.Stderr), ",")
-		switch {
-		case strings.Contains(result.Stderr, "failed calling webhook"):
-			return "needs the webhook"
-		case result.Code != 0 && rules == "":
-			return result.Stderr
-		case result.Code != 0:
-			return "refused by " + rules
-		case rules != "":
-			return "warned by " + rules
-		}
-		return "admitted"
+	return ns, func(line string) string { return dryRun(t, ns, line) }
+}
+
+func dryRun(t *testing.T, ns, line string) (outcome string) {
+	result := tryKubectl(t, world.Admin, ns, "", append(strings.Fields(line), "--dry-run=server")...)
+	rules := strings.Join(script.RulesIn(result.Stderr), ",")
+	switch {
+	case strings.Contains(result.Stderr, "failed calling webhook"):
+		return "needs the webhook"
+	case result.Code != 0 && rules == "":
+		return result.Stderr
+	case result.Code != 0:
+		return "refused by " + rules
+	case rules != "":
+		return "warned by " + rules
 	}
+	return "admitted"
+}
+
+// stopManagers stops the webhook until the test ends.
+func stopManagers(t *testing.T) {
+	t.Helper()
+	must(t, shared.StopManagers(t.Context()))
+	t.Cleanup(func() {
+		ctx := context.WithoutCancel(t.Context())
+		must(t, shared.StartManagers(ctx))
+		must(t, shared.Enforce(ctx, world.AllLayers...))
+	})
 }
 
 func wantOutcomes(t *testing.T, outcome func(string) string, want map[string]string) {
@@ -101,12 +114,7 @@ func TestComponents(t *testing.T) {
 	wantOutcomes(t, outcome, always)
 	wantOutcomes(t, outcome, byWebhook)
 
-	must(t, shared.StopManagers(t.Context()))
-	t.Cleanup(func() {
-		ctx := context.WithoutCancel(t.Context())
-		must(t, shared.StartManagers(ctx))
-		must(t, shared.Enforce(ctx, world.AllLayers...))
-	})
+	stopManagers(t)
 	for line := range byWebhook {
 		byWebhook[line] = "needs the webhook"
 	}

@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -94,10 +93,7 @@ func freeNodesOf(t *testing.T, e realnode.Etcd, ordinals ...int) (nodes []string
 func powerOffUnnoticed(t *testing.T, e realnode.Etcd, ordinals ...int) (bringBack func()) {
 	t.Helper()
 	nodes := freeNodesOf(t, e, ordinals...)
-	c, err := kubernetes.NewForConfig(shared.Config)
-	must(t, err)
-	stop := cluster.RenewNodeLeases(context.WithoutCancel(t.Context()), c, nodes...)
-	t.Cleanup(func() { must(t, stop()) })
+	renewLeases(t, nodes...)
 	powerOn := cutPower(t, nodes...)
 	return func() {
 		powerOn()

@@ -18,6 +18,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
@@ -28,13 +29,17 @@ import (
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
-// etcdObjects are the objects of a namespace with one Etcd, at one moment. The maps' keys are the members' names.
+// etcdObjects are the objects of a namespace with one Etcd, and the Nodes, at one moment. Pods and PVCs have their members' names.
 type etcdObjects struct {
-	etcd *v1alpha1.Etcd
-	pdb  *policyv1.PodDisruptionBudget
-	pods map[string]*corev1.Pod
-	pvcs map[string]*corev1.PersistentVolumeClaim
-	// disrupted has each member from the deletion of its pod or PVC until it is available again.
+	etcd  *v1alpha1.Etcd
+	pdb   *policyv1.PodDisruptionBudget
+	pods  map[string]*corev1.Pod
+	pvcs  map[string]*corev1.PersistentVolumeClaim
+	nodes map[string]*corev1.Node
+	// doomed has the pods that Kubernetes deletes without asking, because their Node was deleted or got a taint that they do not tolerate.
+	doomed map[types.UID]bool
+	// disrupted has each member from the deletion of its pod or PVC, or the doom of its pod, until it is available again.
+	// A pod that only stops being ready is not disrupted, because a member with a silent kubelet still votes.
 	disrupted map[string]bool
 	// joined has the PVC with which each member has last been available. Only a voter gets ready, and the status may not show that yet.
 	joined map[string]types.UID
@@ -47,6 +52,7 @@ func newEtcdObjects() *etcdObjects {
 		etcd: &v1alpha1.Etcd{}, pdb: &policyv1.PodDisruptionBudget{},
 		pods: map[string]*corev1.Pod{}, pvcs: map[string]*corev1.PersistentVolumeClaim{}, disrupted: map[string]bool{},
 		joined: map[string]types.UID{}, removed: map[v1alpha1.HexID]types.UID{},
+		nodes: map[string]*corev1.Node{}, doomed: map[types.UID]bool{},
 	}
 }
 
@@ -70,6 +76,16 @@ func (o *etcdObjects) apply(c change) {
 	case *policyv1.PodDisruptionBudget:
 		o.pdb = object
 		return
+	case *corev1.Node:
+		if o.nodes[name] = object; c.isGone {
+			delete(o.nodes, name)
+		}
+		for member, pod := range o.pods {
+			if pod.Spec.NodeName == name && (c.isGone || isExpelled(pod, object)) {
+				o.doomed[pod.UID], o.disrupted[member] = true, true
+			}
+		}
+		return
 	case *corev1.Pod:
 		if o.pods[name] = object; c.isGone {
 			delete(o.pods, name)
@@ -87,9 +103,17 @@ func (o *etcdObjects) apply(c change) {
 	}
 }
 
+// isExpelled takes a toleration for a limited time for a lasting one, because no round lasts the five minutes of the default tolerations.
+func isExpelled(pod *corev1.Pod, node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Spec.Taints, func(taint corev1.Taint) bool {
+		isTolerated := slices.ContainsFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool { return t.Key == taint.Key })
+		return taint.Effect == corev1.TaintEffectNoExecute && !isTolerated
+	})
+}
+
 func (o *etcdObjects) isAvailable(member string) bool {
 	pod, pvc := o.pods[member], o.pvcs[member]
-	return pod != nil && pod.DeletionTimestamp == nil && podReady(pod) && pvc != nil && pvc.DeletionTimestamp == nil
+	return pod != nil && pod.DeletionTimestamp == nil && !o.doomed[pod.UID] && podReady(pod) && pvc != nil && pvc.DeletionTimestamp == nil
 }
 
 // voters leaves out the members whose removal has one of the states.
@@ -125,7 +149,7 @@ func (o *etcdObjects) checkQuorum() error {
 	return nil
 }
 
-// quorumWatch records every change of an Etcd, its PDB, its pods and its PVCs. Polling would miss short states, and load the API server.
+// quorumWatch records every change of an Etcd, its PDB, its pods, its PVCs and the Nodes. Polling would miss short states.
 type quorumWatch struct {
 	mu      sync.Mutex
 	now     *etcdObjects
@@ -141,9 +165,10 @@ func watchQuorum(t *testing.T, namespace string) *quorumWatch {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	for _, list := range []client.ObjectList{
-		&v1alpha1.EtcdList{}, &policyv1.PodDisruptionBudgetList{}, &corev1.PodList{}, &corev1.PersistentVolumeClaimList{},
+		&v1alpha1.EtcdList{}, &policyv1.PodDisruptionBudgetList{}, &corev1.PodList{}, &corev1.PersistentVolumeClaimList{}, &corev1.NodeList{},
 	} {
 		must(t, c.List(t.Context(), list, client.InNamespace(namespace)))
+		must(t, meta.EachListItemWithAlloc(list, func(o runtime.Object) error { return w.record(watch.Event{Type: watch.Added, Object: o}) }))
 		watcher, err := watchtools.NewRetryWatcherWithContext(t.Context(), list.GetResourceVersion(), &cache.ListWatch{
 			WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
 				return c.Watch(ctx, list, &client.ListOptions{Namespace: namespace, Raw: &options})

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -52,6 +54,9 @@ func TestRandomSimultaneousDisruptions(t *testing.T) {
 	twoWebhooks(t)
 	rounds, seed := edits.Number(t, roundsVariable, 100), edits.Number(t, roundsSeedVariable, 1+rand.IntN(1_000_000))
 	t.Logf("%s=%d %s=%d", roundsVariable, rounds, roundsSeedVariable, seed)
+	share := func(percent int) int { return (rounds*percent + 99) / 100 }
+	// These rounds hit every Etcd on a Node, so the other lanes cannot run beside them.
+	t.Run("nodes", func(t *testing.T) { playOnNodes(t, rand.New(rand.NewPCG(uint64(seed), math.MaxUint64)), share(40)) })
 	var lanes sync.WaitGroup
 	defer lanes.Wait()
 	// Five members take longer to recover, so they get fewer rounds and the lanes end together.
@@ -59,14 +64,14 @@ func TestRandomSimultaneousDisruptions(t *testing.T) {
 		name, budget      string
 		replicas, percent int
 	}{
-		{"three", v1alpha1.BudgetEnabled, 3, 30},
-		{"five", v1alpha1.BudgetEnabled, 5, 20},
-		{"three-without-pdb", v1alpha1.BudgetDisabled, 3, 30},
-		{"five-without-pdb", v1alpha1.BudgetDisabled, 5, 20},
+		{"three", v1alpha1.BudgetEnabled, 3, 18},
+		{"five", v1alpha1.BudgetEnabled, 5, 12},
+		{"three-without-pdb", v1alpha1.BudgetDisabled, 3, 18},
+		{"five-without-pdb", v1alpha1.BudgetDisabled, 5, 12},
 	} {
 		goLane(t, &lanes, plan.name, plan.replicas, plan.budget, func(l *lane) {
 			random := rand.New(rand.NewPCG(uint64(seed), uint64(i)))
-			for round := range (rounds*plan.percent + 99) / 100 {
+			for round := range share(plan.percent) {
 				switch {
 				case round%6 == 1 && l.replicas == 5:
 					l.playDuringScaleIn(random)
@@ -119,17 +124,17 @@ func goLane(t *testing.T, lanes *sync.WaitGroup, name string, replicas int, budg
 	})
 }
 
-func newLane(t *testing.T, namespace string, replicas int, budget string) *lane {
+// newLane takes further lines of spec.pod.
+func newLane(t *testing.T, namespace string, replicas int, budget string, pod ...string) *lane {
 	t.Helper()
 	newNamespace(t, namespace, nil)
-	c, err := kubernetes.NewForConfig(shared.Config)
-	must(t, err)
 	l := &lane{
-		t: t, client: c, watch: watchQuorum(t, namespace), replicas: replicas, hasPDB: budget != v1alpha1.BudgetDisabled,
+		t: t, client: clientset(t), watch: watchQuorum(t, namespace), replicas: replicas, hasPDB: budget != v1alpha1.BudgetDisabled,
 		etcd: realnode.Etcd{Cluster: shared, Namespace: namespace, Name: "main", WritesEvery: 100 * time.Millisecond},
 	}
 	// A short grace period saves four seconds of each restart.
-	spec := manifest(t, l.etcd.Name, replicas, "  podDisruptionBudget: "+budget, "  pod: {terminationGracePeriodSeconds: 2}")
+	spec := manifest(t, l.etcd.Name, replicas, "  podDisruptionBudget: "+budget, "  pod:", "    terminationGracePeriodSeconds: 2",
+		strings.Join(pod, "\n"))
 	kubectlInput(t, spec, "-n", namespace, "apply", "-f", "-")
 	must(t, l.awaitIdle(nil))
 	l.writer = written(t, l.etcd)
@@ -147,13 +152,17 @@ func (l *lane) send(requests ...disrupt.Request) []disrupt.Answer {
 	return disrupt.SendTogether(within(l.t, time.Minute), l.client, requests)
 }
 
-// draw returns requests for more members than the Etcd can spare, and up to two further requests for any member.
-func (l *lane) draw(random *rand.Rand) []disrupt.Request {
+func (l *lane) drawAction(random *rand.Rand) disrupt.Action {
 	// A PVC's deletion is the rarest, because a new member takes longest and uses up one of the cluster's volumes.
 	actions := []disrupt.Action{disrupt.DeletePod, disrupt.DeletePod, disrupt.DeletePod, disrupt.DeletePVC}
 	if l.hasPDB {
 		actions = []disrupt.Action{disrupt.DeletePod, disrupt.DeletePod, disrupt.Evict, disrupt.Evict, disrupt.DeletePVC}
 	}
+	return actions[random.IntN(len(actions))]
+}
+
+// draw returns requests for more members than the Etcd can spare, and up to two further requests for any member.
+func (l *lane) draw(random *rand.Rand) []disrupt.Request {
 	for {
 		ordinals := random.Perm(l.replicas)[:l.spare()+1+random.IntN(l.replicas-l.spare())]
 		for range random.IntN(3) {
@@ -161,7 +170,7 @@ func (l *lane) draw(random *rand.Rand) []disrupt.Request {
 		}
 		var requests []disrupt.Request
 		for _, ordinal := range ordinals {
-			requests = append(requests, l.request(actions[random.IntN(len(actions))], ordinal))
+			requests = append(requests, l.request(l.drawAction(random), ordinal))
 		}
 		if hasExactOutcome(requests, l.spare()) {
 			return requests
@@ -197,10 +206,16 @@ func (l *lane) scale(replicas int) {
 	l.changeSpec(fmt.Sprintf(`{"replicas":%d}`, replicas))
 }
 
-// playDuringUpdate sends the requests when the controller is about to stop its first, second or third pod.
 func (l *lane) playDuringUpdate(random *rand.Rand) {
-	requests, want := l.draw(random), random.IntN(3)
-	l.update = fmt.Sprint(l.round)
+	requests := l.draw(random)
+	when := fmt.Sprintf("during an update, after %d pods", l.beginUpdate(random))
+	l.finishRound(when, l.send(requests...), apierrors.IsNotFound)
+}
+
+// beginUpdate returns when the controller is about to stop its first, second or third pod.
+func (l *lane) beginUpdate(random *rand.Rand) (updatedPods int) {
+	want := random.IntN(3)
+	l.update = fmt.Sprint(l.generation)
 	l.changeSpec(fmt.Sprintf(`{"pod":{"annotations":{%q:%q}}}`, updateAnnotation, l.update))
 	must(l.t, l.watch.await(within(l.t, limit), fmt.Sprint(want, " updated pods"), func(o *etcdObjects) error {
 		updated := 0
@@ -214,7 +229,7 @@ func (l *lane) playDuringUpdate(random *rand.Rand) {
 		}
 		return nil
 	}))
-	l.finishRound(fmt.Sprintf("during an update, after %d pods", want), l.send(requests...), apierrors.IsNotFound)
+	return want
 }
 
 // playDuringScaleIn sends the requests when the controller is about to remove its first or second member, and then scales out again.
@@ -247,7 +262,7 @@ func (l *lane) finishIdleRound(answers []disrupt.Answer) {
 	l.finishRound("idle", answers, func(error) bool { return false })
 }
 
-// finishRound waits until the Etcd has recovered, and ends the lane if anything went wrong. isExpected accepts errors besides refusals.
+// finishRound checks the answers, and waits for the recovery. isExpected accepts errors besides refusals.
 func (l *lane) finishRound(when string, answers []disrupt.Answer, isExpected func(error) bool) {
 	l.t.Helper()
 	l.round++
@@ -260,6 +275,12 @@ func (l *lane) finishRound(when string, answers []disrupt.Answer, isExpected fun
 			l.t.Errorf("neither admitted nor refused: %s", a)
 		}
 	}
+	l.awaitRecovery(deleted)
+}
+
+// awaitRecovery waits until the Etcd is idle again, and ends the lane if anything went wrong.
+func (l *lane) awaitRecovery(deleted []string) {
+	l.t.Helper()
 	must(l.t, errors.Join(l.awaitIdle(deleted), l.watch.checkHistory()))
 	goesOn(l.t, l.writer, 2)
 	if l.t.Failed() {

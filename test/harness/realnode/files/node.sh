@@ -81,5 +81,6 @@ done
 {{- end}}
 kubelet --config=kubelet.yaml --kubeconfig=kubelet.kubeconfig --hostname-override={{.Name}} \
   --node-ip={{.Address}} >kubelet.log 2>&1 &
+echo $! >kubelet.pid
 kube-proxy --config=kube-proxy.yaml >kube-proxy.log 2>&1 &
 wait -n   # without one of them it is no node
