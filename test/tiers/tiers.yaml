@@ -64,6 +64,7 @@ packages:
       TestManualOfLostQuorum: 8
       TestManualOfRestore: 4
       TestShortOutages: 13
+      TestSweep: 9
       TestTwoBackupsShareAPrefix: 9
       TestUpgradeFromFifthRelease: 12
       TestUpgradeFromFirstRelease: 18

@@ -59,7 +59,7 @@ func resizeAndRestart(t *testing.T, e realnode.Etcd, _ []string, _ *realnode.Wri
 	refused(t, e, resize("etcd", tiny), "memory-limit-kept")
 	refused(t, e, resize("guard", tiny), "memory-limit-kept")
 	admitted(t, e, resize("guard", `{"limits":{"memory":"512Mi"}}`))
-	refused(t, e, "rollout restart statefulset main", "statefulset-spec")
+	refused(t, e, "rollout restart statefulset main", "statefulset-template")
 }
 
 func taintTwoNodes(t *testing.T, e realnode.Etcd, nodes []string, w *realnode.Writer) {
