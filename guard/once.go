@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// maxCompleted is how many completed operations a status holds.
+// maxCompleted is how many fingerprints a status holds.
 const maxCompleted = 32
 
 // AlreadyCompleted says why an operation with a known fingerprint does not run.
@@ -20,10 +20,15 @@ const AlreadyCompleted = "An operation with this name has already completed, and
 // operation again. It leaves out the spec, because a forced apply does that for any edit of the manifest.
 func Fingerprint(name string) string { return hashOf(name) }
 
-// HasCompleted reports whether the stored fingerprints have an operation. Up to release 0.7 they included
-// the spec, so a new field of a spec must be omitted from JSON while it is not set.
+// Fingerprints adds the fingerprint of releases up to 0.7, which a restore of Talos can bring back. It includes the
+// spec, so a new field of a spec must be omitted from JSON while it is not set.
+func Fingerprints[Spec v1alpha1.EtcdOperationSpec | v1alpha1.TalosOperationSpec](name string, spec Spec) []string {
+	return []string{hashOf(name, spec), Fingerprint(name)}
+}
+
+// HasCompleted reports whether the stored fingerprints have an operation.
 func HasCompleted[Spec v1alpha1.EtcdOperationSpec | v1alpha1.TalosOperationSpec](completed []string, name string, spec Spec) bool {
-	return slices.Contains(completed, Fingerprint(name)) || slices.Contains(completed, hashOf(name, spec))
+	return slices.ContainsFunc(Fingerprints(name, spec), func(fingerprint string) bool { return slices.Contains(completed, fingerprint) })
 }
 
 func hashOf(values ...any) string {
@@ -41,6 +46,15 @@ func WithCompleted(completed []string, more ...string) []string {
 		}
 	}
 	return all[max(0, len(all)-maxCompleted):]
+}
+
+// WithCompletedEarlier adds the fingerprint of an operation that an earlier release has not recorded, if there is room. It
+// displaces none, because that one would be added again next.
+func WithCompletedEarlier(completed []string, fingerprint string) []string {
+	if len(completed) >= maxCompleted {
+		return completed
+	}
+	return WithCompleted(completed, fingerprint)
 }
 
 // Why an EtcdOperation that was not created for the present situation does not run.

@@ -45,3 +45,13 @@ func TestOperationIsBoundToItsCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestWithCompletedEarlierDisplacesNone(t *testing.T) {
+	var all []string
+	for i := range 40 {
+		all = guard.WithCompletedEarlier(all, strconv.Itoa(i))
+	}
+	if len(all) != 32 || all[0] != "0" {
+		t.Errorf("got %v, want 0 to 31", all)
+	}
+}

@@ -193,7 +193,7 @@ type TalosClusterStatus struct {
 	// object store is ignored.
 	// +optional
 	RestoreMarker *RestoreMarker `json:"restoreMarker,omitempty"`
-	// completedOperations lists hashes of the names of the last 32
+	// completedOperations lists two hashes for each of the last 16
 	// operations that replaced the cluster. An operation with a listed hash does
 	// not run again.
 	// +optional

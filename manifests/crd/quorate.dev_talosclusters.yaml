@@ -177,7 +177,7 @@ spec:
                 type: string
               completedOperations:
                 description: |-
-                  completedOperations lists hashes of the names of the last 32
+                  completedOperations lists two hashes for each of the last 16
                   operations that replaced the cluster. An operation with a listed hash does
                   not run again.
                 items:

@@ -23,8 +23,8 @@ func TestOperationRunsOnce(t *testing.T) {
 	w.ended()
 	var cluster v1alpha1.TalosCluster
 	w.must(w.api.Get(t.Context(), client.ObjectKeyFromObject(quay()), &cluster))
-	if got := cluster.Status.CompletedOperations; len(got) != 2 || !slices.Contains(got, earlier) {
-		t.Errorf("the cluster has %v, want this operation and the one from before the rewind", got)
+	if got := cluster.Status.CompletedOperations; len(got) != 3 || !slices.Contains(got, earlier) {
+		t.Errorf("the cluster has %v, want both fingerprints of this operation, and the one from before the rewind", got)
 	}
 
 	w.remove(w.op())

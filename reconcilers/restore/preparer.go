@@ -221,7 +221,7 @@ func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation
 	m.WriteStopDeadlineSeconds = int32(restore.WriteStopDeadline(chosenDeadline, facts.CurrentSize()).Seconds())
 	if m.Snapshot.Target != nil || chosenDeadline != 0 || op.Spec.EtcdRestore.AllowApplicationDataLoss {
 		// The recreated operation may lack these fields, and a restored older manager would record it by that spec.
-		m.Completed = guard.WithCompleted(m.Completed, guard.Fingerprint(op.Name))
+		m.Completed = guard.WithCompleted(m.Completed, guard.Fingerprints(op.Name, op.Spec)...)
 	}
 	if m.Snapshot.Target != nil {
 		// The restore may bring back CRDs and a manager that know no target. They recreate the operation from this

@@ -103,11 +103,10 @@ func (c *restoreCycle) recordCompleted(ctx context.Context) error {
 	if c.cluster == nil {
 		return nil
 	}
-	completed := c.cluster.Status.CompletedOperations
+	completed := guard.WithCompletedEarlier(c.cluster.Status.CompletedOperations, guard.Fingerprint(c.op.Name))
 	if c.ours() {
-		completed = c.marker.Completed
+		completed = guard.WithCompleted(c.marker.Completed, guard.Fingerprints(c.op.Name, c.op.Spec)...)
 	}
-	completed = guard.WithCompleted(completed, guard.Fingerprint(c.op.Name))
 	if slices.Equal(completed, c.cluster.Status.CompletedOperations) {
 		return nil
 	}

@@ -79,7 +79,7 @@ func TestPrepareWithAWriteStopDeadline(t *testing.T) {
 	if got := m.WriteStopDeadline(); got != 20*time.Minute {
 		t.Errorf("the marker has the deadline %s, want 20m", got)
 	}
-	if !slices.Contains(m.Completed, guard.Fingerprint(op.Name)) {
+	if !slices.Equal(m.Completed, guard.Fingerprints(op.Name, op.Spec)) { // A restored 0.7 knows only the first.
 		t.Error("the operation could run again after a released version has recreated it without its deadline")
 	}
 }

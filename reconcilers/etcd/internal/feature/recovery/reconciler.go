@@ -185,10 +185,10 @@ func (r *Reconciler) findJob(ctx context.Context) (j *job, others []*v1alpha1.Et
 	if err != nil {
 		return j, nil, err
 	}
-	// Release 77a6fe7 did not record completed operations.
-	if lineage := r.Out.Status.Lineage; lineage != nil && len(lineage.CompletedOperations) == 0 {
+	// Release 77a6fe7 did not record completed operations, and those up to f23834e8 only together with their specs.
+	if lineage := r.Out.Status.Lineage; lineage != nil {
 		for _, op := range completed {
-			lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name))
+			lineage.CompletedOperations = guard.WithCompletedEarlier(lineage.CompletedOperations, guard.Fingerprint(op.Name))
 		}
 	}
 	current := slices.IndexFunc(others, func(op *v1alpha1.EtcdOperation) bool { return recorded == nil || string(op.UID) == recorded.Token })
