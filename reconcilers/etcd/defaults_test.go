@@ -224,15 +224,58 @@ func TestPolicyForStatefulSetsOmitsADefault(t *testing.T) {
 }
 
 func TestDefaultRequestsDoNotReplaceThoseOfALimitRange(t *testing.T) {
-	l := newLifeOnThreeNodes(t)
-	l.apiStore.podAdmission = func(pod *corev1.Pod) error {
-		if r := &pod.Spec.Containers[0].Resources; r.Requests.Memory().IsZero() {
-			r.Requests = corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("2Gi")}
-		}
-		return nil
+	for name, before := range map[string]func(*life){
+		"new": func(*life) {},
+		"after a hibernation": func(l *life) {
+			l.passFor(time.Minute)
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = new(int32(0)) })
+			l.passFor(time.Minute)
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = new(int32(3)) })
+		},
+		"after a failed dry run": func(l *life) {
+			l.apiStore.podAdmission = func(*corev1.Pod) error { return context.DeadlineExceeded }
+			l.passFor(time.Minute)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLifeOnThreeNodes(t)
+			before(l)
+			l.apiStore.podAdmission = func(pod *corev1.Pod) error {
+				if r := &pod.Spec.Containers[0].Resources; r.Requests.Memory().IsZero() {
+					r.Requests = corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("2Gi")}
+				}
+				return nil
+			}
+			l.passFor(10 * time.Minute)
+			l.wantDefaults("quorate-etcd 2Gi", 0)
+			l.wantOmitted(v1alpha1.ConditionRequestsOmitted, "from a LimitRange")
+		})
 	}
-	l.wantDefaults("quorate-etcd 2Gi", 1)
-	l.wantOmitted(v1alpha1.ConditionRequestsOmitted, "from a LimitRange")
+}
+
+func TestPendingPodWaitsForAnAutoscaler(t *testing.T) {
+	l := newLifeOnThreeNodes(t)
+	l.wantDefaults(bothDefaults, 1)
+	roomy := l.apiStore.spareNodes
+	l.fillLastNode()
+	l.mustDelete(l.pod(2))
+	l.passFor(2 * time.Minute)
+	l.apiStore.spareNodes = roomy
+	l.passFor(time.Minute)
+	l.wantDefaults(bothDefaults, 0)
+}
+
+func TestOnlyMemberDoesNotRestartBeforeAScaleOut(t *testing.T) {
+	l := settledLife(t, 1)
+	only := l.pod(0).UID
+	l.limitMemoryRequests("600Mi")
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = new(int32(3)) })
+	for pass := 0; len(l.memberPods()) < 3; pass++ {
+		if l.pass(); pass > 100 || l.pod(0) == nil || l.pod(0).UID != only {
+			l.fatal("the only member has restarted before the others had pods, or they have got none")
+		}
+	}
+	l.wantOmitted(v1alpha1.ConditionRequestsOmitted, "ResourceQuota small")
 }
 
 func TestScaleOutGetsTheQuotaThatDefaultRequestsHold(t *testing.T) {

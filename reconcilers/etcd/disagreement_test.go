@@ -74,15 +74,20 @@ func TestStatusConfirmsHealthyMembersWithUnreadyPods(t *testing.T) {
 	}
 }
 
+const repairTaint = "example.com/repair"
+
+// taintFor moves a pod with these tolerations to a Node that has a NoExecute taint.
+func (l *life) taintFor(ordinal int, tolerations ...corev1.Toleration) *corev1.Node {
+	node := l.addNode("tainted", corev1.ConditionTrue)
+	node.Spec.Taints = []corev1.Taint{{Key: repairTaint, Effect: corev1.TaintEffectNoExecute}}
+	l.pod(ordinal).Spec.NodeName, l.pod(ordinal).Spec.Tolerations = node.Name, tolerations
+	return node
+}
+
 func TestPodStaysReservedWhileItsTolerationRunsOut(t *testing.T) {
 	l := settledLife(t, 3)
-	taint := corev1.Taint{Key: "example.com/repair", Effect: corev1.TaintEffectNoExecute}
-	node := l.addNode("tainted", corev1.ConditionTrue)
-	for ordinal, name := range []string{"tainted", "other"} {
-		l.pod(ordinal).Spec.NodeName = name
-		l.pod(ordinal).Spec.Tolerations = []corev1.Toleration{{Key: taint.Key, TolerationSeconds: new(int64(3600))}}
-	}
-	node.Spec.Taints = []corev1.Taint{taint}
+	node := l.taintFor(0, corev1.Toleration{Key: repairTaint, TolerationSeconds: new(int64(3600))})
+	l.pod(1).Spec.NodeName, l.pod(1).Spec.Tolerations = "other", l.pod(0).Spec.Tolerations
 	l.passFor(5 * reservation.Lifetime)
 	if open := l.reservations(); len(open) != 1 || open[0].Member != "main-0" {
 		t.Fatalf("got the reservations %v, want one for main-0", open)
@@ -91,5 +96,28 @@ func TestPodStaysReservedWhileItsTolerationRunsOut(t *testing.T) {
 	l.passFor(2 * reservation.Lifetime)
 	if open := l.reservations(); len(open) != 0 {
 		t.Errorf("got the reservations %v after the taint was removed", open)
+	}
+}
+
+// The member may still vote, and the tainted one is about to stop.
+func TestRestartBehindAReadyPodWaitsForOtherDisruptions(t *testing.T) {
+	l := settledLife(t, 3)
+	l.taintFor(2, corev1.Toleration{Key: repairTaint, TolerationSeconds: new(int64(3600))})
+	l.pass()
+	l.reportDown(1)
+	down := l.pod(1).UID
+	l.mustChange(newGate(t), edits.Label("example.com/team"))
+	l.passFor(time.Minute)
+	if pod := l.pod(1); pod == nil || pod.UID != down {
+		l.fatal("the rolling update has restarted a second member")
+	}
+}
+
+func TestPodThatToleratesATaintForEverIsNotReserved(t *testing.T) {
+	l := settledLife(t, 3)
+	l.taintFor(0, corev1.Toleration{Operator: corev1.TolerationOpExists}, corev1.Toleration{Key: repairTaint, TolerationSeconds: new(int64(1))})
+	l.pass()
+	if open := l.reservations(); len(open) != 0 {
+		t.Errorf("got the reservations %v, although Kubernetes goes by the first toleration", open)
 	}
 }

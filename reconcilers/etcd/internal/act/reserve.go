@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -39,6 +40,8 @@ func (a *Actor) reserveRestart(ctx context.Context, pod *corev1.Pod, isEviction 
 	if !own || !pod.DeletionTimestamp.IsZero() {
 		return nil
 	}
+	// A member behind a ready pod may have missed only one check, or be out of only the manager's reach.
+	m.Healthy = m.Healthy || a.state.IsDownButReady(pod)
 	return a.reserve(ctx, m, "restart pod "+pod.Name, reservation.Stop{Action: reservation.Restart, IsEviction: isEviction})
 }
 
@@ -48,7 +51,12 @@ func (a *Actor) reserve(ctx context.Context, m guard.Member, action string, stop
 		return nil
 	}
 	s := a.state
-	stop.Etcd, stop.Members, stop.Member, stop.Pods = s.Etcd, s.View.Members, m.ID, podsByID(s)
+	stop.Etcd, stop.Members, stop.Member, stop.Pods = s.Etcd, slices.Clone(s.View.Members), m.ID, podsByID(s)
+	for i := range stop.Members {
+		if stop.Members[i].ID == m.ID {
+			stop.Members[i] = m
+		}
+	}
 	for _, ordinal := range s.VotersLosingVolumes() {
 		stop.LosingVolumes = append(stop.LosingVolumes, s.Names.Pod(ordinal))
 	}

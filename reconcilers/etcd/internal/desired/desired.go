@@ -50,7 +50,7 @@ func Params(s *state.Observed, out *state.Outcome) render.Params {
 // Defaults returns the defaults that the pods get. Only the status says which ones are omitted, so the pod
 // template does not depend on what a check finds in this reconcile, or on what this process remembers.
 func Defaults(s *state.Observed) []render.Default {
-	return slices.DeleteFunc(s.Names.ApplicableDefaults(), func(d render.Default) bool { return s.IsTrue(d.Condition()) })
+	return slices.DeleteFunc(render.ApplicableDefaults(s.Names), func(d render.Default) bool { return s.IsTrue(d.Condition()) })
 }
 
 // mountsHostsFile needs proof that the agent writes the file, because --agent-image may name an older release.

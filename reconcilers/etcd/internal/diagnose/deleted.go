@@ -45,8 +45,12 @@ func DeletedVolumes(s *state.Observed, isHeld bool) v1alpha1.Problem {
 	}
 	p.Steps = append(p.Steps, replacementStep(s, isHeld))
 	// The message has room for one command. The next volume's follows once this one is back.
-	if first := slices.IndexFunc(ordinals, s.HasDeletedVolume); first >= 0 && s.View == nil {
-		p.Steps = append(p.Steps, recreationStep(s, ordinals[first]))
+	if first := slices.IndexFunc(ordinals, s.HasDeletedVolume); first >= 0 {
+		step := recreationStep(s, ordinals[first])
+		if s.View != nil {
+			step.Text = "This step is needed only if the member cannot be replaced. " + step.Text
+		}
+		p.Steps = append(p.Steps, step)
 	}
 	return p
 }

@@ -32,7 +32,7 @@ const DefaultsAnnotation = "quorate.dev/defaults"
 var defaultRequests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("256Mi")}
 
 // ApplicableDefaults returns the defaults that the spec leaves room for, the more important one first.
-func (n Names) ApplicableDefaults() (out []Default) {
+func ApplicableDefaults(n Names) (out []Default) {
 	s := n.podSettings()
 	if s.PriorityClassName == "" {
 		out = append(out, DefaultPriority)

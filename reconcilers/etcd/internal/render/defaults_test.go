@@ -29,7 +29,7 @@ func TestDefaultsYieldToTheSpec(t *testing.T) {
 			if err := yaml.UnmarshalStrict([]byte(c.pod), &p.Etcd.Spec.Pod); err != nil {
 				t.Fatal(err)
 			}
-			p.Defaults = p.ApplicableDefaults()
+			p.Defaults = ApplicableDefaults(p.Names)
 			template := podTemplate(p)
 			got := [3]string{template.Annotations[DefaultsAnnotation], describe(template.Spec), describe(SeedPod(p, seed.Job{}, "", "").Spec)}
 			if want := [3]string{c.defaults, c.member, c.seed}; got != want {

@@ -98,7 +98,7 @@ var TemplateHash = sync.OnceValue(func() string {
 		ClientTLS: &v1alpha1.ClientTLS{ServerSecretRef: ref, ClientSecretRef: ref}, PeerTLS: &v1alpha1.PeerTLS{SecretRef: ref},
 	}
 	p := Params{Names: Names{sample}, Release: guard.ReleaseOf("1.0.0"), Quota: guard.DefaultQuota}
-	p.Defaults = p.ApplicableDefaults()
+	p.Defaults = ApplicableDefaults(p.Names)
 	sum := sha256.Sum256(mustJSON(podTemplate(p)))
 	return fmt.Sprintf("%s%x", TemplateHashPrefix, sum[:8])
 })

@@ -199,9 +199,9 @@ func (s *Observed) IsRelaxingAffinity() bool {
 }
 
 // HoldsOmittedRequests reports whether older pods still have the default requests that new ones lack. A new
-// member may need that part of a quota, so those pods restart first.
+// member may need that part of a quota, so those pods restart first, unless that means an outage or has to wait for the new member.
 func (s *Observed) HoldsOmittedRequests() bool {
-	return s.IsTrue(v1alpha1.ConditionRequestsOmitted) &&
+	return s.IsTrue(v1alpha1.ConditionRequestsOmitted) && s.Recorded().Size() >= 3 && len(s.VotersLosingVolumes()) == 0 &&
 		slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return render.DefaultRequests.IsIn(p.Annotations) })
 }
 

@@ -47,10 +47,13 @@ func (c *Checker) HarmfulDefaults(ctx context.Context, p render.Params) (map[ren
 }
 
 // SetsRequests reports whether admission gives etcd requests that the spec does not have, as a LimitRange does.
-func (c *Checker) SetsRequests(ctx context.Context, p render.Params) bool {
+func (c *Checker) SetsRequests(ctx context.Context, p render.Params) (bool, error) {
 	next := Of(c.State.Names, c.setWith(p, nil), 0)
 	a := c.admit(ctx, next)
-	return a.err == nil && len(etcdRequestsOf(a.Pod)) > len(etcdRequestsOf(withMutationsOf(nil, next.Pod)))
+	if isFailedCall(a.err) {
+		return false, a.err
+	}
+	return a.err == nil && len(etcdRequestsOf(a.Pod)) > len(etcdRequestsOf(withMutationsOf(nil, next.Pod))), nil
 }
 
 func (c *Checker) setWith(p render.Params, defaults []render.Default) *appsv1.StatefulSet {

@@ -188,7 +188,7 @@ func replaceableNow(s *state.Observed) []guard.Member {
 		switch {
 		case s.IsCorrupt(m) && pvc != nil: // A repair replaces it, and keeps its data.
 			return nil
-		case slices.Contains(ordinals, i) && s.HasDeletedVolume(i) && !m.Healthy:
+		case slices.Contains(ordinals, i) && s.HasDeletedVolume(i) && !m.Healthy && !conditions.IsPodAvailable(s.Pod(i)):
 			stranded = append(stranded, m)
 		case slices.Contains(ordinals, i):
 			candidates = append(candidates, m)

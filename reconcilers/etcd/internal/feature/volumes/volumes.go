@@ -172,6 +172,11 @@ func (r *Reconciler) reconcileVolume(ctx context.Context, retained v1alpha1.Reta
 		if slices.ContainsFunc(r.Out.Status.Repair.KeptVolumes, func(kept v1alpha1.KeptVolume) bool { return kept.Volume == volume.Name }) {
 			return true, nil // A repair relies on Retain.
 		}
+		// A CSI provisioner drops its finalizer at Retain, and adds none to a Terminating volume.
+		if isTerminating && retained.ReclaimPolicy != string(corev1.PersistentVolumeReclaimRetain) {
+			r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("The data of %s on PersistentVolume %s is no longer needed%s. "+
+				"Delete that storage yourself if it outlasts the volume.", retained.Member, volume.Name, describeStorage(volume)))
+		}
 		return true, r.release(ctx, volume, retained.ReclaimPolicy)
 	}
 	if err := r.setReclaimPolicy(ctx, volume, string(corev1.PersistentVolumeReclaimRetain)); err != nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
@@ -27,6 +29,8 @@ type reviews struct {
 	generation int64
 	// troubleSince is zero unless the pods are in trouble. next is when they are checked.
 	troubleSince, next time.Time
+	// mustAskAdmission is set until a dry run has shown whether admission sets the requests.
+	mustAskAdmission bool
 }
 
 // isDue is true once before pods get the defaults, and at intervals while pods are in trouble.
@@ -42,21 +46,28 @@ func (m *reviews) isDue(s *state.Observed, isInTrouble bool) bool {
 		return true
 	}
 	isGrowing := s.Replicas() > s.SetReplicas() && s.Etcd.Status.Recovery == nil
-	return m.generation != s.Etcd.Generation && (isGrowing || slices.ContainsFunc(desired.Defaults(s), func(d render.Default) bool { return isNew(s, d) }))
+	hasNew := slices.ContainsFunc(desired.Defaults(s), func(d render.Default) bool { return isNew(s, d) })
+	return m.generation != s.Etcd.Generation && (isGrowing || hasNew)
 }
 
+// isNew is also true after a hibernation, during which the template may have got the default without a review.
 func isNew(s *state.Observed, d render.Default) bool {
-	return s.Set == nil || !d.IsIn(s.Set.Spec.Template.Annotations)
+	return s.SetReplicas() == 0 || !d.IsIn(s.Set.Spec.Template.Annotations)
 }
 
 // lacksPods is also true without a quorum, because a recovery then creates its pods without a check.
 func lacksPods(s *state.Observed) bool {
 	for i := range s.SetReplicas() {
-		if s.Pod(i) == nil || diagnose.Unschedulable(s.Pod(i)) != nil {
+		if s.Pod(i) == nil || diagnose.Unschedulable(s.Pod(i)) != nil && !mayAwaitNode(s, s.Pod(i)) {
 			return true
 		}
 	}
 	return !s.HasReadyPod()
+}
+
+// mayAwaitNode gives an autoscaler the time to add a node, for a pod that the quorum can spare and whose volume can move.
+func mayAwaitNode(s *state.Observed, pod *corev1.Pod) bool {
+	return s.View != nil && s.VolumeNodes[pod.Name].Name == "" && s.Clock.Since(pod.CreationTimestamp.Time) < s.ProgressDeadline()/2
 }
 
 // ReviewDefaults omits a default that keeps pods from starting. Only the spec brings it back, because each change
@@ -64,13 +75,14 @@ func lacksPods(s *state.Observed) bool {
 func (r *Reconciler) ReviewDefaults(ctx context.Context) error {
 	s := r.State
 	for _, d := range render.AllDefaults {
-		if !slices.Contains(s.Names.ApplicableDefaults(), d) {
+		if !slices.Contains(render.ApplicableDefaults(s.Names), d) {
 			r.Out.RemoveConditions(d.Condition())
 		}
 	}
 	// A restore has checked its pods, and slow dry runs would prolong its outage.
 	isIdle := len(desired.Defaults(s)) == 0 || s.Replicas() == 0 || s.IsReplacingCluster() && s.HasFormed()
-	if !r.Memory.reviews.isDue(s, !isIdle && (lacksPods(s) || r.Act.HasObstacle())) || isIdle {
+	isInTrouble := lacksPods(s) || r.Act.HasObstacle() || r.Memory.reviews.mustAskAdmission
+	if !r.Memory.reviews.isDue(s, isInTrouble && !isIdle) || isIdle {
 		return nil
 	}
 	if s.Set == nil && s.Names.HasOwnServiceAccount() { // No pod is admitted without it. Sync reports a failure.
@@ -90,7 +102,7 @@ func (r *Reconciler) omitHarmfulDefaults(ctx context.Context) bool {
 	s := r.State
 	p := desired.Params(s, &state.Outcome{ReleaseHeld: true})
 	before := len(p.Defaults)
-	if slices.Contains(p.Defaults, render.DefaultRequests) && isNew(s, render.DefaultRequests) && r.Successors.SetsRequests(ctx, p) {
+	if r.admissionSetsRequests(ctx, p) {
 		const message = "etcd gets its requests from a LimitRange or an admission policy, instead of Quorate's default requests."
 		r.Out.SetCondition(v1alpha1.ConditionRequestsOmitted, true, v1alpha1.ReasonSetByAdmission, message)
 		r.Out.Inform(v1alpha1.EventDefaultOmitted, message)
@@ -110,6 +122,18 @@ func (r *Reconciler) omitHarmfulDefaults(ctx context.Context) bool {
 		}
 	}
 	return len(desired.Defaults(s)) < before
+}
+
+// admissionSetsRequests asks when the pods are about to get the default requests, and in later reviews until it has an answer.
+func (r *Reconciler) admissionSetsRequests(ctx context.Context, p render.Params) bool {
+	m := &r.Memory.reviews
+	m.mustAskAdmission = slices.Contains(p.Defaults, render.DefaultRequests) && (m.mustAskAdmission || isNew(r.State, render.DefaultRequests))
+	if !m.mustAskAdmission {
+		return false
+	}
+	sets, err := r.Successors.SetsRequests(ctx, p)
+	m.mustAskAdmission = err != nil
+	return sets
 }
 
 func omissionMessage(d render.Default, cause error) string {

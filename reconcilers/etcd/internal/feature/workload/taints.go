@@ -35,10 +35,10 @@ func delaysEviction(t corev1.Toleration) bool {
 	return t.TolerationSeconds != nil && t.Key != corev1.TaintNodeNotReady && t.Key != corev1.TaintNodeUnreachable
 }
 
+// awaitsEviction goes by the first toleration that matches a taint, as Kubernetes does.
 func awaitsEviction(pod *corev1.Pod, node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Spec.Taints, func(taint corev1.Taint) bool {
-		return taint.Effect == corev1.TaintEffectNoExecute && slices.ContainsFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool {
-			return delaysEviction(t) && t.ToleratesTaint(logr.Discard(), &taint, true)
-		})
+		first := slices.IndexFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &taint, true) })
+		return taint.Effect == corev1.TaintEffectNoExecute && first >= 0 && delaysEviction(pod.Spec.Tolerations[first])
 	})
 }
