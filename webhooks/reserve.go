@@ -72,12 +72,16 @@ func (d disruptionReview) judgeAndReserve(ctx context.Context) (cel.Verdict, err
 }
 
 func (d disruptionReview) wayOut() string {
+	return "try again later, or skip all checks of this object with: " + d.overrideCommand()
+}
+
+func (d disruptionReview) overrideCommand() string {
 	words := []string{"kubectl", "annotate"}
 	if d.request.Namespace != "" {
 		words = append(words, "-n", d.request.Namespace)
 	}
 	words = append(words, strings.ToLower(d.resource.kind.Kind)+"/"+d.request.Name, v1alpha1.AnnotationSkipProtection+"=true")
-	return "try again later, or skip all checks of this object with: " + shell.Command(words...)
+	return shell.Command(words...)
 }
 
 // attempt reserves nothing until every Etcd has admitted the request, because a reservation is never taken back.
@@ -134,6 +138,10 @@ func (d disruptionReview) judgeFor(ctx context.Context, etcd client.ObjectKey) (
 		}
 	}
 	if err := d.complete(ctx, d.budget, r, d.resource); err != nil {
+		if unread, ok := errors.AsType[*refusal](err); ok && d.request.Resource == nodeResource {
+			cause := strings.TrimSuffix(unread.message, " ("+unread.id+")")
+			err = refuseForNow(unread.id, "%s, or skip all checks of this Node with: %s", cause, d.overrideCommand())
+		}
 		return cel.Verdict{}, c, err
 	}
 	if r.Now = d.now(); !reserves {

@@ -85,7 +85,7 @@ func TestRemovedObjects(t *testing.T) {
 	runPolicyCommands(t, []policyRun{
 		{"without the flag", protected, command, 0, "Etcd default/orders; set --prune skipped: 1 object, 0 rules 1 passed"},
 		{"without the flag, verbosely", protected, command + " -v", 0, "deletion of Etcd orders (rules skip)"},
-		{"protected", protected, command + " --prune", 1, "old.yaml:6:3: deletion of Etcd orders (rules deny)"},
+		{"protected", protected, command + " --prune", 1, "old.yaml:4:1: deletion of Etcd orders (rules deny)"},
 		{"protected, leniently", protected, "check --prune --old old.yaml in.yaml", 1, "(deletion-protection)"},
 		{"not protected", removed(ordersEtcd + "  deletionProtection: false\n"), command + " --prune", 0, "2 passed, 0 failed"},
 		{"an AdmissionRule, and a removed Namespace", byRule, command + " --prune --rules r", 1, "Not now. (mine)"},

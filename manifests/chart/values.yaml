@@ -82,6 +82,9 @@ webhook:
 # PodDisruptionBudget that would break quorum or lose data: Deny, Warn or Off.
 componentProtection: Deny
 
+# Whether that also covers the members' Nodes and PersistentVolumes. GKE Autopilot allows no webhook or policy for those.
+protectNodesAndVolumes: true
+
 # Namespaces whose pods, PVCs and other objects are never sent to the webhook. DigitalOcean and
 # GKE expect kube-system here. An Etcd in one of them is not protected from the deletion of its pods and PVCs.
 componentWebhookExcludedNamespaces: []

@@ -45,7 +45,9 @@ spec:
         oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid))
     message: 'Changing the claimRef or the label quorate.dev/member-of of this PersistentVolume,
       removing the finalizer kubernetes.io/pv-protection, or adding an owner is refused:
-      an etcd member could lose its data. To replace the volume, delete its PVC. (volume-kept)'
+      an etcd member could lose its data. To replace the volume, delete its PVC. If
+      no Etcd uses it any more, annotate it with quorate.dev/skip-protection=true.
+      (volume-kept)'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

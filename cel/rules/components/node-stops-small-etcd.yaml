@@ -8,8 +8,10 @@ expression: |
 message: >-
   An Etcd on this Node cannot spare a member, and is unavailable until its pod runs again. (node-stops-small-etcd)
 messageExpression: |
-  'Kubernetes will stop %s. Etcd %s cannot spare a member, and is unavailable until all its pods run again. (node-stops-small-etcd)'.format([
+  'Kubernetes will stop %s. Etcd %s cannot spare a member, and is unavailable until all its pods run again.'.format([
     variables.targetNames.join(' and '), variables.etcdInMessage])
+  + (variables.risksData ? ' Its volume was deleted, so the member may not start again. See the status of the Etcd.' : '')
+  + ' (node-stops-small-etcd)'
 reason: FieldValueInvalid
 fieldPath: .metadata.name
 layers: [webhook]

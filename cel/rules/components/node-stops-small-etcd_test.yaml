@@ -34,3 +34,9 @@ cases:
 - {name: a member that is down, live: {pods: [{<<: *p0, status: *down}, *p1]}, warnings: []}
 - {name: three members, live: {etcd: {spec: {replicas: 3}, status: {members: [*m0, *m1, *m2]}}, pods: [*p0, *p1, *p2]}, warnings: []}
 - {name: a deleted Etcd, live: {etcd: null}, warnings: []}
+- name: a member with a Terminating PVC
+  live: {pvcs: [{metadata: {name: data-orders-0, deletionTimestamp: '2030-01-02T15:04:05Z'}}]}
+  warnings:
+  - >-
+    Kubernetes will stop orders-0. Etcd default/orders cannot spare a member, and is unavailable until all its pods run again.
+    Its volume was deleted, so the member may not start again. See the status of the Etcd. (node-stops-small-etcd)

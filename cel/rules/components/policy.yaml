@@ -31,7 +31,7 @@ match:
     v1/nodes:
       conditions:
       # Karpenter's finalizer turns a deletion into a drain, and the Node goes with its last finalizer.
-      # The taint out-of-service is for a dead node, and Kubernetes acts on it only if the Node is not Ready.
+      # The taint out-of-service is for a dead node. On a Ready Node it stops pods like any other NoExecute taint.
       - name: stops-pods
         expression: |-
           request.operation == 'DELETE'

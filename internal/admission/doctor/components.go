@@ -37,6 +37,9 @@ func judgeComponents(webhooks []admissionregistrationv1.ValidatingWebhook, match
 			"The manager adds the rules once all of its pods have the same template. Wait for its rollout to finish."}
 	case ptr.Deref(webhooks[i].FailurePolicy, admissionregistrationv1.Fail) != admissionregistrationv1.Fail:
 		return Finding{Warning, "component protection is set to Warn: deletions that would lose quorum or data are admitted", deny}
+	case !slices.ContainsFunc(webhooks, func(w admissionregistrationv1.ValidatingWebhook) bool { return w.Name == components.NodeWebhook }):
+		return Finding{Warning, "taints, and the deletions of Nodes and PersistentVolumes, are not checked",
+			"Apply all manifests of this version, with the chart value protectNodesAndVolumes=true if your platform allows that."}
 	}
 	return Finding{State: OK, Seen: "changes to an Etcd's pods, PVCs and other objects are refused if they would lose quorum or data"}
 }

@@ -19,6 +19,7 @@ func TestComponentProtectionThatIsNotInForce(t *testing.T) {
 	for want, webhook := range map[string]admissionregistrationv1.ValidatingWebhook{
 		"is Off":                  {Name: "gate.quorate.dev"},
 		"does not have the rules": {Name: name},
+		"deletions of Nodes":      {Name: name, Rules: m.Rules, ObjectSelector: m.ObjectSelector, MatchConditions: m.MatchConditions},
 		"is set to Warn":          {Name: name, Rules: m.Rules, ObjectSelector: m.ObjectSelector, MatchConditions: m.MatchConditions, FailurePolicy: new(admissionregistrationv1.Ignore)},
 	} {
 		if got := judgeComponents([]admissionregistrationv1.ValidatingWebhook{webhook}, matches); got.State != Warning || !strings.Contains(got.Seen, want) {

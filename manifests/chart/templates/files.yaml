@@ -20,9 +20,11 @@ user name, which contains the release's namespace.
 {{ regexReplaceAll $header (toString $policy) "" | replace $shipped $own }}
 {{- end }}
 {{- if eq (toString .Values.componentProtection) "Deny" }}
-{{- range $_, $policy := .Files.Glob "files/components/*.yaml" }}
+{{- range $path, $policy := .Files.Glob "files/components/*.yaml" }}
+{{- if or (include "quorate.isOn" $.Values.protectNodesAndVolumes) (not (contains "-persistentvolumes-" $path)) }}
 ---
 {{ regexReplaceAll $header (toString $policy) "" | replace $shipped $own }}
+{{- end }}
 {{- end }}
 {{- end }}
 ---

@@ -65,7 +65,7 @@ func (p *Page) Example(section, language string, changes ...string) (code string
 
 // ReadAll reads the pages under docs, and those at the top of the repository and of test.
 func ReadAll(root string) ([]Page, error) {
-	paths := []string{"README.md", "CONTRIBUTING.md", "SECURITY.md", "test/README.md"}
+	paths := []string{"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "test/README.md"}
 	err := fs.WalkDir(os.DirFS(root), "docs", func(path string, _ fs.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".md") {
 			paths = append(paths, path)

@@ -251,6 +251,11 @@ func TestChartValues(t *testing.T) {
 			t.Errorf("%s changes %q, want %q", c.set, got, c.want)
 		}
 	}
+	for name, object := range renderChart(t, "protectNodesAndVolumes=false") {
+		if name == "ValidatingAdmissionPolicy quorate-persistentvolumes-for-users" || strings.Contains(object, "nodes.components") {
+			t.Errorf("protectNodesAndVolumes=false leaves %s", name)
+		}
+	}
 	for mode, want := range map[string]string{
 		"Deny": "6 webhooks, 0 that warn, policies: true", "Warn": "6 webhooks, 4 that warn, policies: false",
 		"Off": "2 webhooks, 0 that warn, policies: false", "false": "2 webhooks, 0 that warn, policies: false",

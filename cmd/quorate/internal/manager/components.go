@@ -3,6 +3,7 @@ package manager
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -39,22 +40,25 @@ func (i *installation) activate(ctx context.Context) error {
 	if isRollingOut(pods.Items) {
 		return nil
 	}
-	var changes []change
+	// A platform may refuse a webhook for Nodes, as GKE Autopilot does. The others must work anyway.
+	var errs []error
 	for _, n := range outdated {
 		at, name := fmt.Sprintf("/webhooks/%d/", n), live.Webhooks[n].Name
 		match := i.matches[name]
-		changes = append(changes, change{"test", at + "name", name}, change{"add", at + "rules", match.Rules},
-			change{"add", at + "objectSelector", match.ObjectSelector}, change{"add", at + "matchConditions", match.MatchConditions})
+		patch, err := json.Marshal([]change{
+			{"test", at + "name", name}, {"add", at + "rules", match.Rules},
+			{"add", at + "objectSelector", match.ObjectSelector}, {"add", at + "matchConditions", match.MatchConditions},
+		})
+		if err == nil {
+			_, err = configurations.Patch(ctx, live.Name, types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: fieldManager})
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("add the rules to webhook %s of configuration %s: %w", name, live.Name, err))
+			continue
+		}
+		i.log.Info("activated a component webhook", "webhook", name)
 	}
-	patch, err := json.Marshal(changes)
-	if err == nil {
-		_, err = configurations.Patch(ctx, live.Name, types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: fieldManager})
-	}
-	if err != nil {
-		return fmt.Errorf("add the rules to webhook configuration %s: %w", live.Name, err)
-	}
-	i.log.Info("activated the component webhooks")
-	return nil
+	return errors.Join(errs...)
 }
 
 // isRollingOut reports whether the manager or the webhook has pods of two templates. An older manager

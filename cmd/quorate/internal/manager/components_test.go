@@ -1,13 +1,19 @@
 package manager
 
 import (
+	"bytes"
+	"errors"
 	"testing"
 
 	"github.com/go-logr/logr"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+
+	"github.com/quorate/quorate/internal/admission/components"
 )
 
 func TestComponentWebhooksWaitForTheLastOldManager(t *testing.T) {
@@ -46,7 +52,7 @@ func TestComponentWebhooksWaitForTheLastOldManager(t *testing.T) {
 	if err := kube.CoreV1().Pods(o.Namespace).Delete(t.Context(), "old", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := ruleCounts(), [3]int{0, 7, 1}; got != want {
+	if got, want := ruleCounts(), [3]int{0, 8, 1}; got != want {
 		t.Errorf("the webhooks have %v rules, want %v", got, want)
 	}
 	kube.ClearActions()
@@ -55,5 +61,29 @@ func TestComponentWebhooksWaitForTheLastOldManager(t *testing.T) {
 		if action.GetVerb() != "get" {
 			t.Errorf("active webhooks are only read, but got %v", action)
 		}
+	}
+}
+
+func TestRefusedWebhookForNodesLeavesTheOthersActive(t *testing.T) {
+	o := Defaults()
+	o.Log = logr.Discard()
+	kube := fake.NewClientset(&admissionregistrationv1.ValidatingWebhookConfiguration{
+		ObjectMeta: metav1.ObjectMeta{Name: o.Configuration},
+		Webhooks:   []admissionregistrationv1.ValidatingWebhook{{Name: components.NodeWebhook}, {Name: "components.quorate.dev"}},
+	})
+	refusal := errors.New("this platform allows no webhook for Nodes")
+	kube.PrependReactor("patch", "*", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		return bytes.Contains(action.(clienttesting.PatchAction).GetPatch(), []byte(`"nodes"`)), nil, refusal
+	})
+	i, err := newInstallation(o, kube)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := i.activate(t.Context()); !errors.Is(err, refusal) {
+		t.Errorf("got %v, want the refusal", err)
+	}
+	live, err := kube.AdmissionregistrationV1().ValidatingWebhookConfigurations().Get(t.Context(), o.Configuration, metav1.GetOptions{})
+	if err != nil || len(live.Webhooks[1].Rules) == 0 {
+		t.Errorf("the webhook for pods has no rules: %v", err)
 	}
 }

@@ -63,24 +63,24 @@
   resources: [validatingadmissionpolicies]
   resourceNames:
   - quorate-etcdbackups-status-for-users
-  - quorate-externaletcdbackups-status-for-users
-  - quorate-talosetcdbackups-status-for-users
   - quorate-etcdoperations-for-users
   - quorate-etcdoperations-status-for-users
   - quorate-etcds-for-users
   - quorate-etcds-status-for-users
+  - quorate-externaletcdbackups-status-for-users
   - quorate-talosclusters-status-for-users
+  - quorate-talosetcdbackups-status-for-users
   - quorate-talosmachines-for-users
   - quorate-talosmachines-status-for-users
   - quorate-talosoperations-for-users
   - quorate-talosoperations-status-for-users
   - quorate-configmaps-for-users
+  - quorate-networkpolicies-for-users
   - quorate-persistentvolumeclaims-for-users
   - quorate-persistentvolumes-for-users
   - quorate-poddisruptionbudgets-for-users
   - quorate-pods-for-users
   - quorate-pods-status-for-users
-  - quorate-networkpolicies-for-users
   - quorate-secrets-for-users
   - quorate-services-for-users
   - quorate-statefulsets-for-users

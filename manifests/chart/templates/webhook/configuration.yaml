@@ -66,7 +66,8 @@ webhooks:
 # These webhooks protect the objects that belong to an Etcd, and the Nodes of its members. They
 # match no request until the manager adds rules, objectSelector and matchConditions, which it does
 # once no older manager is serving.
-{{- range list "components" "scale.components" "volumes.components" "nodes.components" }}
+{{- $clusterScoped := ternary (list "volumes.components" "nodes.components") (list) (not (empty (include "quorate.isOn" .Values.protectNodesAndVolumes))) }}
+{{- range concat (list "components" "scale.components") $clusterScoped }}
 - name: {{ . }}.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: {{ ternary "Ignore" "Fail" (or $warn (eq . "nodes.components")) }}
