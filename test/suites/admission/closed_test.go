@@ -53,7 +53,7 @@ func testUserRefused(t *testing.T, e *v1alpha1.Etcd) {
 	for what, err := range map[string]error{
 		"create":       alice.Create(t.Context(), etcd(e.Namespace, "new", 3)),
 		"update":       alice.Update(t.Context(), changed.DeepCopy()),
-		"status":       as(t, world.Admin).Status().Update(t.Context(), e.DeepCopy()),
+		"status":       as(t, world.Admin).Status().Patch(t.Context(), e.DeepCopy(), merge(`{}`)), // A policy refuses any change.
 		"scale":        alice.SubResource("scale").Update(t.Context(), e.DeepCopy(), client.WithSubResourceBody(scaleTo(e, 5))),
 		"dry run":      alice.Update(t.Context(), changed.DeepCopy(), client.DryRunAll),
 		"as an admin":  as(t, world.Admin).Update(t.Context(), changed.DeepCopy()),

@@ -1,3 +1,5 @@
+//go:build linux
+
 package realnodes
 
 import (
@@ -19,6 +21,11 @@ func TestEtcdAndItsNamespaceAreProtectedByDefault(t *testing.T) {
 		must(t, shared.Client.Get(t.Context(), client.ObjectKey{Namespace: e.Namespace, Name: "data-" + pod.Name}, pvc))
 		must(t, shared.TieVolume(within(t, limit), pvc.Spec.VolumeName, pod.Spec.NodeName))
 	}
+	t.Cleanup(func() { // After the writer has checked its keys.
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		defer cancel()
+		must(t, shared.DeleteAnyway(ctx, "namespace", e.Namespace))
+	})
 	w, before := written(t, e), starts(t, e.Namespace)
 
 	const smaller = `{apiVersion: quorate.dev/v1alpha1, kind: Etcd, metadata: {name: main}, spec: {replicas: 3, storage: {size: 256Mi}}}`
@@ -39,10 +46,7 @@ func TestEtcdAndItsNamespaceAreProtectedByDefault(t *testing.T) {
 	refused(t, e, "delete namespace "+e.Namespace+" --wait=false", "deletion-protection")
 
 	goesOn(t, w, 50)
-	must(t, w.Stop())
-	must(t, w.Check(within(t, limit)))
 	if now := starts(t, e.Namespace); !maps.Equal(now, before) {
 		t.Errorf("members were restarted: %v became %v", before, now)
 	}
-	must(t, shared.DeleteAnyway(within(t, limit), "namespace", e.Namespace))
 }
