@@ -33,6 +33,7 @@ packages:
       TestBesideAPolicyEngine: 10
       TestDeadPodsCanBeDeletedBesideANewPod: 5
       TestDeadPodsThatSayReadyCanBeDeleted: 5
+      TestDefaultsAreOmitted: 8
       TestDeletedPersistentVolumesAreRecreated: 5
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestDrainsWaitDuringADispute: 9
@@ -71,6 +72,7 @@ packages:
       TestUpgradeFromFourthRelease: 20
       TestUpgradeFromLatestRelease: 12
       TestUpgradeFromSecondRelease: 18
+      TestUpgradeFromSixthRelease: 12
       TestUpgradeFromThirdRelease: 18
       TestUpkeepOfSpace: 6
       TestUpkeepOfVersions: 10

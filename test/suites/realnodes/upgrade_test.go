@@ -51,16 +51,19 @@ const (
 	thirdRelease  = "f10d3147"
 	fourthRelease = "d3ab8736"
 	fifthRelease  = "7e6178c2"
-	latestRelease = "190346d4"
+	sixthRelease  = "190346d4"
+	latestRelease = "f23834e8"
 )
 
 // isAtLeast reports whether a release is the one that introduced a feature, or a later one.
 func isAtLeast(released, introduced string) bool {
-	order := []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, latestRelease}
+	order := []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, latestRelease}
 	return slices.Index(order, released) >= slices.Index(order, introduced)
 }
 
 func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, latestRelease) }
+
+func TestUpgradeFromSixthRelease(t *testing.T) { upgradeFrom(t, sixthRelease) }
 
 func TestUpgradeFromFifthRelease(t *testing.T) { upgradeFrom(t, fifthRelease) }
 
@@ -126,6 +129,8 @@ func upgradeFrom(t *testing.T, released string) {
 	}))
 	must(t, e.WaitSettled(within(t, limit), 3))
 	goesOn(t, w, 100)
+	awaitDefaults(t, e, 3, bothDefaults)
+	refused(t, e, "delete etcd main --dry-run=server", "deletion-protection")
 	stillSecured()
 	stillRecorded()
 }
