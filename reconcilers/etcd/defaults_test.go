@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -57,6 +56,9 @@ func (l *life) limitMemoryRequests(amount string) {
 	quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "small"}}
 	quota.Status.Hard = corev1.ResourceList{corev1.ResourceRequestsMemory: resource.MustParse(amount)}
 	put(l.apiStore, quota)
+	l.refusePods("failed quota: small: must specify requests.memory for: etcd", func(pod *corev1.Pod) bool {
+		return pod.Spec.Containers[0].Resources.Requests.Memory().IsZero()
+	})
 	l.refusePods("exceeded quota: small", func(pod *corev1.Pod) bool {
 		return new(requestedMemory(append(all[*corev1.Pod](l.apiStore), pod)...)).Cmp(resource.MustParse(amount)) > 0
 	})
@@ -111,8 +113,6 @@ var obstaclesToDefaults = map[string]struct {
 }{
 	"missing class": {(*life).deletePriorityClass, onlyRequests, v1alpha1.ConditionPriorityOmitted, "no PriorityClass was found"},
 	"full node":     {(*life).fillLastNode, onlyPriority, v1alpha1.ConditionRequestsOmitted, "node node-2 has insufficient memory"},
-	"quota with room for two members": {func(l *life) { l.limitMemoryRequests("800Mi") },
-		onlyPriority, v1alpha1.ConditionRequestsOmitted, "ResourceQuota small would be exceeded by requests.memory"},
 	"missing class and full node": {func(l *life) {
 		l.deletePriorityClass()
 		l.fillLastNode()
@@ -265,26 +265,13 @@ func TestPendingPodWaitsForAnAutoscaler(t *testing.T) {
 	l.wantDefaults(bothDefaults, 0)
 }
 
-func TestOnlyMemberDoesNotRestartBeforeAScaleOut(t *testing.T) {
-	l := settledLife(t, 1)
-	only := l.pod(0).UID
-	l.limitMemoryRequests("600Mi")
-	l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = new(int32(3)) })
-	for pass := 0; len(l.memberPods()) < 3; pass++ {
-		if l.pass(); pass > 100 || l.pod(0) == nil || l.pod(0).UID != only {
-			l.fatal("the only member has restarted before the others had pods, or they have got none")
-		}
-	}
-	l.wantOmitted(v1alpha1.ConditionRequestsOmitted, "ResourceQuota small")
-}
-
-func TestScaleOutGetsTheQuotaThatDefaultRequestsHold(t *testing.T) {
-	l := settledLife(t, 3)
-	l.limitMemoryRequests("870Mi")
-	l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = new(int32(5)) })
+// A quota on requests refuses a container that has none, so omitting them would stop the members that do fit.
+func TestQuotaOnRequestsKeepsTheDefault(t *testing.T) {
+	l := newLifeOnThreeNodes(t)
+	l.limitMemoryRequests("800Mi")
 	l.passFor(10 * time.Minute)
-	if l.wantDefaults(onlyPriority, 0); *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 5 {
-		l.fatal("the scale-out has not finished")
+	if meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionRequestsOmitted) != nil || len(l.memberPods()) != 2 {
+		l.fatal("want two pods with the default requests")
 	}
 }
 

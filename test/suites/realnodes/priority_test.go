@@ -151,18 +151,16 @@ func TestOrdinaryWorkloadDisplacesNoMember(t *testing.T) {
 }
 
 const (
-	smallQuota = `{apiVersion: v1, kind: ResourceQuota, metadata: {name: small}, spec: {hard: {requests.memory: 700Mi}}}`
-	classQuota = `{apiVersion: v1, kind: ResourceQuota, metadata: {name: no-priority},
+	memoryQuota = `{apiVersion: v1, kind: ResourceQuota, metadata: {name: memory}, spec: {hard: {requests.memory: 1Gi}}}`
+	classQuota  = `{apiVersion: v1, kind: ResourceQuota, metadata: {name: no-priority},
   spec: {hard: {pods: 0}, scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: Exists}]}}}`
 	limitRange = `{apiVersion: v1, kind: LimitRange, metadata: {name: defaults},
   spec: {limits: [{type: Container, defaultRequest: {memory: 300Mi}}]}}`
 )
 
 func TestDefaultsAreOmitted(t *testing.T) {
-	t.Run("quota with room for two members", func(t *testing.T) {
-		e := newTiedEtcd(t, "small-quota", 3, smallQuota)
-		awaitDefaults(t, e, 3, onlyPriority)
-		wantOmitted(t, e, v1alpha1.ConditionRequestsOmitted, "ResourceQuota small would be exceeded by requests.memory")
+	t.Run("not under a quota that demands requests", func(t *testing.T) {
+		awaitDefaults(t, newTiedEtcd(t, "memory-quota", 3, memoryQuota), 3, bothDefaults)
 	})
 	t.Run("LimitRange", func(t *testing.T) {
 		e := newTiedEtcd(t, "limit-range", 1, limitRange)

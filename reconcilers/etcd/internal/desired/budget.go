@@ -31,8 +31,7 @@ type budget struct {
 
 func budgetOf(s *state.Observed) budget {
 	size := max(s.Recorded().Size(), s.Replicas())
-	// A scale-out waits for these to end.
-	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() || s.HoldsOmittedRequests() || s.IsPaused() {
+	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() || s.IsPaused() { // A scale-out waits for these to end.
 		size = s.Recorded().Size()
 	}
 	unreliable := unreliablePods(s)

@@ -198,13 +198,6 @@ func (s *Observed) IsRelaxingAffinity() bool {
 	return render.PrefersAntiAffinity(s.Etcd) && slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return render.RequiresOwnNode(&p) })
 }
 
-// HoldsOmittedRequests reports whether older pods still have the default requests that new ones lack. A new
-// member may need that part of a quota, so those pods restart first, unless that means an outage or has to wait for the new member.
-func (s *Observed) HoldsOmittedRequests() bool {
-	return s.IsTrue(v1alpha1.ConditionRequestsOmitted) && s.Recorded().Size() >= 3 && len(s.VotersLosingVolumes()) == 0 &&
-		slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return render.DefaultRequests.IsIn(p.Annotations) })
-}
-
 // leftoverGrace is how long a member beyond spec.replicas must be listed before it counts as left
 // over. Until then it may just be leaving.
 const leftoverGrace = 30 * time.Second

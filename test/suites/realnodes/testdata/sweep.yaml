@@ -38,12 +38,20 @@
 - resources: [customresourcedefinitions.apiextensions.k8s.io, customresourcedefinitions.apiextensions.k8s.io/status]
   verbs: [patch, update]
   accepted: This is how Quorate is upgraded. The members run without the CRDs' schemas, and the manager reports a CRD that differs.
+- resources: [clusterroles.rbac.authorization.k8s.io, clusterrolebindings.rbac.authorization.k8s.io]
+  verbs: [delete, deletecollection, patch, update]
+  accepted: This is how Quorate is upgraded or uninstalled. The members keep running without the manager.
 
 # The namespace
 
 - resources: [namespaces]
+  names: ^sweep$
   verbs: [delete]
   refused: deletion-protection
+- resources: [namespaces]
+  names: ^kube-node-lease$
+  verbs: [delete]
+  accepted: It holds only the kubelets' heartbeats. The API server recreates it, and the kubelets their Leases.
 - resources: [namespaces]
   verbs: [patch, update]
   request: {metadata: {labels: {pod-security.kubernetes.io/enforce: restricted}}}
@@ -240,9 +248,13 @@
   verbs: [delete, deletecollection, patch, update]
   request: {spec: {ingress: null}}
   refused: network-policy-kept
-- resources: [endpoints, endpointslices.discovery.k8s.io, ipaddresses.networking.k8s.io]
+- resources: [endpoints, endpointslices.discovery.k8s.io]
   verbs: [delete, deletecollection]
   harmless: Kubernetes recreates them, and open connections do not need them.
+- resources: [ipaddresses.networking.k8s.io]
+  verbs: [delete, deletecollection]
+  harmless: It only records an allocation, and the Service keeps its address.
+  stays: true
 - resources: [endpointslices.discovery.k8s.io]
   verbs: [patch, update]
   request: {endpoints: null}

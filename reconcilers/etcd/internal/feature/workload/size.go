@@ -87,7 +87,7 @@ func scaleOutLimit(s *state.Observed) int {
 		scarce = scarce || diagnose.Unschedulable(pod) != nil
 	}
 	switch {
-	case voterWaits && scarce, s.IsRelaxingAffinity(), s.HoldsOmittedRequests():
+	case voterWaits && scarce, s.IsRelaxingAffinity():
 		return needed
 	case voterWaits:
 		return size
