@@ -132,9 +132,10 @@ func newLane(t *testing.T, namespace string, replicas int, budget string, pod ..
 		t: t, client: clientset(t), watch: watchQuorum(t, namespace), replicas: replicas, hasPDB: budget != v1alpha1.BudgetDisabled,
 		etcd: realnode.Etcd{Cluster: shared, Namespace: namespace, Name: "main", WritesEvery: 100 * time.Millisecond},
 	}
-	// A short grace period saves four seconds of each restart.
+	// A short grace period saves four seconds of each restart. With the default request, the members of all lanes would leave
+	// the webhook too little of the machine's CPU time.
 	spec := manifest(t, l.etcd.Name, replicas, "  podDisruptionBudget: "+budget, "  pod:", "    terminationGracePeriodSeconds: 2",
-		strings.Join(pod, "\n"))
+		"    resources: {requests: {cpu: 1m}}", strings.Join(pod, "\n"))
 	kubectlInput(t, spec, "-n", namespace, "apply", "-f", "-")
 	must(t, l.awaitIdle(nil))
 	l.writer = written(t, l.etcd)
