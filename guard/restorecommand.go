@@ -55,6 +55,9 @@ func restoreFlags(choice *v1alpha1.SnapshotChoice) (flags []string) {
 	if choice.WithoutUndo {
 		flags = append(flags, "--without-undo")
 	}
+	if choice.AllowDisablingAuthentication {
+		flags = append(flags, "--allow-disabling-authentication")
+	}
 	if seconds := choice.WriteStopDeadlineSeconds; seconds > 0 {
 		flags = append(flags, "--write-stop-deadline", (time.Duration(seconds) * time.Second).String())
 	}

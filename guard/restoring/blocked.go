@@ -22,6 +22,7 @@ const (
 	BlockedConfirm          Reason = "ConfirmDiffers"
 	BlockedOtherCluster     Reason = "BackupOfAnotherCluster"
 	BlockedNotListed        Reason = "SnapshotNotListed"
+	BlockedUnnamed          Reason = "StateNotNamed"
 	BlockedTarget           Reason = "TargetNotRestorable"
 	BlockedDamaged          Reason = "SnapshotDamaged"
 	BlockedUnproved         Reason = "SnapshotNotProved"

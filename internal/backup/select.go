@@ -22,10 +22,10 @@ var ErrNoSnapshot = errors.New("the store has no complete snapshot of the cluste
 type Purpose int
 
 const (
-	// ToRead takes the newest data, whatever it is, and the newest cluster if several in turn had the target.
+	// ToRead takes the newest cluster if several in turn had the target. The newest state of a cluster that lacks its
+	// predecessor's data has to be named.
 	ToRead Purpose = iota
-	// ToSave is for a file that will replace a cluster's data. A safety snapshot has to be named,
-	// and so does the state of a cluster that lacks its predecessor's data.
+	// ToSave is for a file that will replace a cluster's data. A safety snapshot has to be named too.
 	ToSave
 	// ToRestore is like ToSave, but also refuses a target that several clusters had.
 	ToRestore
@@ -118,7 +118,7 @@ func (r Repository) describeNamed(ctx context.Context, name string) (snapshot.Me
 }
 
 func (r Repository) selectUnnamed(ctx context.Context, q Request) (s Selection, err error) {
-	checksSuccessor := q.Purpose != ToRead && !q.AllowOutdated && (q.Target == nil || q.Target.Latest)
+	checksSuccessor := !q.AllowOutdated && (q.Target == nil || q.Target.Latest)
 	switch {
 	case q.Target == nil:
 		s.Point, err = r.selectDefault(ctx, q.Purpose)

@@ -25,13 +25,15 @@ import (
 // EtcdRequest describes the restore of an Etcd, or the recovery of its quorum.
 type EtcdRequest struct {
 	RecoverQuorum bool
-	// Backup and Snapshot default to the newest snapshot that is not a safety snapshot.
+	// Backup and Snapshot default to the newest snapshot that is not a safety snapshot, unless changes were recorded after it.
 	Backup, Snapshot string
 	WithoutUndo      bool
 	Without          []string
 	WithoutForeign   []v1alpha1.HexID
 	// AllowUncheckedForeign lets WithoutForeign include members that no agent could check.
 	AllowUncheckedForeign bool
+	// AllowDisablingAuthentication accepts data that may lack the authentication which the cluster requires.
+	AllowDisablingAuthentication bool
 	// Target selects a time or a revision instead of a snapshot. Snapshot then names its base, if any.
 	Target *v1alpha1.RestoreTarget
 	// WriteStopDeadline is 0 for the default.
@@ -116,13 +118,12 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 			}
 		}
 	default:
-		b, s, err := chooseSnapshot(ctx, kube, e, r)
+		b, s, blocked, err := chooseSnapshot(ctx, kube, e, r)
 		if err != nil {
 			return nil, err
 		}
 		p.addEarlierEtcds(e, b)
-		if why := successorBlocker(b, s, s.Revision); r.Snapshot == "" && why != "" {
-			p.Blocked = why
+		if p.Blocked = blocked; blocked != "" {
 			return p, nil
 		}
 		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.RestoredSize()}
@@ -134,6 +135,15 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		p.Lost = append(p.Lost, plan.ConcurrentHistory(b, r.Snapshot)...)
 		p.addAuthentication(e, b, s)
 		p.warnOfMismatch(e, b)
+	}
+	switch restore := p.Order.Restore; {
+	case restore == nil:
+	case r.AllowDisablingAuthentication: // The controller may find a risk that no status shows.
+		restore.AllowDisablingAuthentication = true
+	case restore.AllowDisablingAuthentication:
+		p.Order.Restore, p.Lost, p.Steps = nil, nil, nil
+		p.Blocked = authenticationRisk + " To accept it, run quorate restore etcd with --allow-disabling-authentication."
+		return p, nil
 	}
 	if !r.RecoverQuorum && r.WithoutUndo {
 		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
@@ -153,8 +163,11 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	return p, nil
 }
 
+const authenticationRisk = "Authentication may be disabled by this restore: the cluster requires it, and the snapshot is not known to. " +
+	"Any client that can connect could then read and write every key. To prevent that, restore a later state, or set spec.etcd.auth first."
+
 // addAuthentication says so if a restore may enable or disable authentication. To disable it, the operation gets
-// the consent that the controller requires.
+// the field that the controller requires, which PlanEtcd keeps only with the user's consent.
 func (p *EtcdPlan) addAuthentication(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup, base v1alpha1.Snapshot) {
 	p.warnOfStaleTokens(e)
 	followsSpec := e.Spec.Etcd != nil && e.Spec.Etcd.Auth != nil
@@ -167,8 +180,7 @@ func (p *EtcdPlan) addAuthentication(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup, b
 		return
 	}
 	p.Order.Restore.AllowDisablingAuthentication = true
-	p.Lost = append(p.Lost, "Authentication may be disabled by this restore: the cluster requires it, and the snapshot is not known to. "+
-		"Any client that can connect could then read and write every key. To prevent that, restore a later state, or set spec.etcd.auth first.")
+	p.Lost = append(p.Lost, authenticationRisk)
 }
 
 // addRecordedChanges says how far the recordings reach, because the surviving member may have been behind.
@@ -314,21 +326,32 @@ func identityNote(b *v1alpha1.EtcdBackup) string {
 	return fmt.Sprintf("Decrypting the snapshot requires the identity in Secret %s; no snapshot of this backup can be restored without it", b.Spec.IdentityRef.Name)
 }
 
-func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (found *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, _ error) {
+// chooseSnapshot also returns why the newest snapshot is not restored unless it is named, or "".
+func chooseSnapshot(
+	ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest,
+) (found *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, blocked string, err error) {
 	var all v1alpha1.EtcdBackupList
 	if err := kube.List(ctx, &all, client.InNamespace(e.Namespace)); err != nil {
-		return nil, chosen, fmt.Errorf("list the EtcdBackups: %w", err)
+		return nil, chosen, "", fmt.Errorf("list the EtcdBackups: %w", err)
 	}
-	for _, b := range all.Items {
-		s, isListed := listed.Of(&b).Snapshot(r.Snapshot)
-		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && isListed && (found == nil || isNewer(s, chosen)) {
+	backups := slices.DeleteFunc(all.Items, func(b v1alpha1.EtcdBackup) bool {
+		return b.Spec.EtcdRef.Name != e.Name || cmp.Or(r.Backup, b.Name) != b.Name
+	})
+	for _, b := range backups {
+		if s, isListed := listed.Of(&b).Snapshot(r.Snapshot); isListed && (found == nil || isNewer(s, chosen)) {
 			found, chosen = &b, s
 		}
 	}
-	if found == nil {
-		return chooseUnlisted(all.Items, e, r, "a snapshot that was taken of it")
+	switch {
+	case found == nil:
+		found, chosen, err = chooseUnlisted(backups, e, r, "a snapshot that was taken of it")
+	case r.Snapshot == "":
+		blocked = successorBlocker(found, chosen, chosen.Revision)
+		for _, b := range backups { // The changes may be in another backup than the newest snapshot.
+			blocked = cmp.Or(blocked, plan.UnnamedStateBlocker(&b, chosen))
+		}
 	}
-	return found, chosen, nil
+	return found, chosen, blocked, err
 }
 
 // isNewer compares the snapshots of two backups. Their names depend on the clock, so the revisions of one Etcd come first.

@@ -113,7 +113,7 @@ func TestImportedAndDerivedSnapshotsAreRestoredOnlyByName(t *testing.T) {
 		request EtcdRequest
 		want    string
 	}{{EtcdRequest{}, taken}, {EtcdRequest{Backup: "files"}, ""}, {EtcdRequest{Snapshot: imported}, imported}, {EtcdRequest{Snapshot: derived}, derived}} {
-		if _, got, err := chooseSnapshot(t.Context(), kube, e, c.request); got.Name != c.want || (err != nil) != (c.want == "") {
+		if _, got, _, err := chooseSnapshot(t.Context(), kube, e, c.request); got.Name != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%+v: got %q, %v; want %q", c.request, got.Name, err, c.want)
 		}
 	}

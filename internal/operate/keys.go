@@ -66,13 +66,11 @@ func (p *KeysPlan) chooseSource(ctx context.Context, kube client.Reader, e *v1al
 	spec, choice := p.Order.RestoreKeys, EtcdRequest{Backup: r.Backup, Snapshot: r.Snapshot, Target: r.Target}
 	switch {
 	case r.Target == nil:
-		b, s, err := chooseSnapshot(ctx, kube, e, choice)
+		b, s, blocked, err := chooseSnapshot(ctx, kube, e, choice)
 		if err != nil {
 			return err
 		}
-		if r.Snapshot == "" {
-			p.Blocked = successorBlocker(b, s, s.Revision)
-		}
+		p.Blocked = blocked
 		spec.BackupRef.Name, spec.Snapshot = b.Name, v1alpha1.SnapshotName(s.Name)
 		p.Source = fmt.Sprintf("snapshot %s of EtcdBackup %s", s.Name, b.Name)
 		if s.DataDisputed {

@@ -45,9 +45,9 @@ func TestPlanWarnsOfDataFromBeforeAMismatch(t *testing.T) {
 		request  EtcdRequest
 		warns    bool
 	}{
-		"a later snapshot":               {4, EtcdRequest{}, false},
+		"a later snapshot":               {4, EtcdRequest{Snapshot: ofSixOClock}, false},
 		"an earlier snapshot":            {4, EtcdRequest{Snapshot: ofTwoOClock}, true},
-		"a snapshot of the same second":  {6, EtcdRequest{}, true},
+		"a snapshot of the same second":  {6, EtcdRequest{Snapshot: ofSixOClock}, true},
 		"the latest on a later base":     {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}}, false},
 		"the latest on an earlier base":  {7, EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}}, true},
 		"the latest on a named base":     {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}, Snapshot: ofTwoOClock}, true},
@@ -65,7 +65,7 @@ func TestPlanWarnsOfDataFromBeforeAMismatch(t *testing.T) {
 
 func TestPlanWarnsOfDataAfterAnOverwrite(t *testing.T) {
 	status := v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{LastMismatch: *atHour(4), OverwrittenDispute: *atHour(3)}}
-	if p := planWithRecording(t, status, EtcdRequest{}); !strings.Contains(strings.Join(p.Lost, " "), "a member whose data was wrong") {
+	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock}); !strings.Contains(strings.Join(p.Lost, " "), "a member whose data was wrong") {
 		t.Errorf("the plan loses %q, want a warning for the snapshot after the overwrite", p.Lost)
 	}
 }
@@ -76,10 +76,10 @@ func TestPlanOfARestoreInADispute(t *testing.T) {
 		Conditions: []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}},
 		Repair:     v1alpha1.RepairStatus{DataDisputed: true, DataGroups: []v1alpha1.DataGroup{{Members: []v1alpha1.HexID{"a0"}}, {Members: []v1alpha1.HexID{"a1"}}}},
 	}
-	if p := planWithRecording(t, status, EtcdRequest{}); !strings.Contains(p.Blocked, "trust-member=a1") || p.Order.Restore != nil {
+	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock}); !strings.Contains(p.Blocked, "trust-member=a1") || p.Order.Restore != nil {
 		t.Errorf("with a safety snapshot: %+v", p)
 	}
-	if p := planWithRecording(t, status, EtcdRequest{WithoutUndo: true}); p.Blocked != "" {
+	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock, WithoutUndo: true}); p.Blocked != "" {
 		t.Errorf("without a safety snapshot: %s", p.Blocked)
 	}
 }
@@ -93,5 +93,13 @@ func TestKeysPlanWarnsOfDataAfterAnOverwrite(t *testing.T) {
 				t.Errorf("got the source %q (%v), want a warning: %t", p.Source, err, !dispute.IsZero())
 			}
 		}
+	}
+}
+
+func TestKeysOfTheNewestSnapshotHaveToBeNamed(t *testing.T) {
+	kube, e := etcdWithRecording(v1alpha1.EtcdStatus{})
+	p := &KeysPlan{Order: v1alpha1.EtcdOperationSpec{RestoreKeys: &v1alpha1.KeysRestore{}}}
+	if err := p.chooseSource(t.Context(), kube, e, KeysRequest{}); err != nil || !strings.Contains(p.Blocked, "--snapshot "+ofSixOClock) {
+		t.Errorf("got %q and %v, want the choice of a state", p.Blocked, err)
 	}
 }

@@ -28,7 +28,7 @@ func TestPlanSaysWhatHappensToOldData(t *testing.T) {
 			}},
 		}
 		var printed strings.Builder
-		if err := planWithRecording(t, status, EtcdRequest{WithoutUndo: c.withoutUndo}).WriteText(&printed); err != nil {
+		if err := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock, WithoutUndo: c.withoutUndo}).WriteText(&printed); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"The replaced data stays on the volumes " + c.period, "unknown-a (200 MiB) stays", "a-b is deleted after this operation"} {

@@ -23,7 +23,7 @@ func TestPlanWarnsOfUncheckedPermissions(t *testing.T) {
 	} {
 		p := planWithRecording(t, v1alpha1.EtcdStatus{
 			ClusterVersion: c.version, AuthenticationEnabled: c.hasAuth, Conditions: []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: c.quorate}},
-		}, EtcdRequest{WithoutUndo: c.withoutUndo})
+		}, EtcdRequest{Snapshot: ofSixOClock, WithoutUndo: c.withoutUndo, AllowDisablingAuthentication: true})
 		if p.Blocked != "" || strings.Contains(strings.Join(p.Lost, " "), "change users and roles") != c.warns {
 			t.Errorf("%s: blocked by %q, and loses %q", name, p.Blocked, p.Lost)
 		}

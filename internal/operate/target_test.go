@@ -46,7 +46,8 @@ func TestPlanOfATarget(t *testing.T) {
 		{&v1alpha1.RestoreTarget{Latest: true, BaseSnapshot: ofEarlierEtcd}, "recording: All writes that have not reached the object store are lost. If snapshot"},
 		{&v1alpha1.RestoreTarget{Time: at(4), BaseSnapshot: ofEarlierEtcd}, "No backup can restore"},
 		{&v1alpha1.RestoreTarget{Time: at(16), BaseSnapshot: current}, "No backup can restore"},
-		{nil, "Backup recording has recorded newer changes, up to 2030-01-02T15:00:00Z (revision 400)."},
+		{nil, "choose the state to restore: --latest for all of them, up to revision 400; --time 2030-01-02T15:00:00Z or an earlier time, " +
+			"back to 2030-01-02T12:00:00Z, for the state before a mistake; or --snapshot " + current + " for none of them."},
 	} {
 		p, err := PlanEtcd(t.Context(), kube, e, EtcdRequest{Target: c.target})
 		if err != nil {
@@ -177,6 +178,34 @@ func TestPlanAfterARecreation(t *testing.T) {
 	}
 }
 
+func TestNewestSnapshotIsADefaultOnlyWithoutLaterChanges(t *testing.T) {
+	for _, c := range []struct {
+		snapshot, recorded int64
+		isBlocked          bool
+	}{{10, 11, true}, {10, 10, false}, {0, 1, false}} {
+		s := listedAt(1, c.snapshot)
+		status := v1alpha1.TalosEtcdBackupStatus{Snapshots: []v1alpha1.Snapshot{s}, Continuous: &v1alpha1.ContinuousStatus{
+			Ranges: []v1alpha1.RestorableRange{{From: s.Time, To: listedAt(2, 0).Time, FromRevision: c.snapshot, ToRevision: c.recorded}},
+		}}
+		if p, text := planOf(t, status, EtcdRequest{}); (p.Blocked != "") != c.isBlocked {
+			t.Errorf("%+v: got %s", c, text)
+		}
+		if p, text := planOf(t, status, EtcdRequest{Snapshot: s.Name}); p.Blocked != "" || strings.Contains(text, "newer changes") != c.isBlocked {
+			t.Errorf("%+v, with the snapshot's name: got %s", c, text)
+		}
+	}
+}
+
+func TestChangesOfAnEarlierEtcdAreNotLeftOutSilently(t *testing.T) {
+	s := listedAt(1, 10)
+	s.OfEarlierEtcd = true
+	earlier := v1alpha1.EarlierEtcd{Snapshot: v1alpha1.SnapshotName(s.Name), Revision: 12}
+	status := v1alpha1.TalosEtcdBackupStatus{Snapshots: []v1alpha1.Snapshot{s}, EarlierEtcds: []v1alpha1.EarlierEtcd{earlier}}
+	if p, text := planOf(t, status, EtcdRequest{}); !strings.Contains(p.Blocked, "--snapshot "+s.Name+" --revision 12 for all of them") {
+		t.Errorf("got %s", text)
+	}
+}
+
 func TestPlanSaysThatAuthenticationIsDisabled(t *testing.T) {
 	open, closed := listedAt(1, 10), listedAt(3, 30)
 	closed.AuthenticationEnabled = true
@@ -193,8 +222,12 @@ func TestPlanSaysThatAuthenticationIsDisabled(t *testing.T) {
 		"a replayed revision": {EtcdRequest{Target: &v1alpha1.RestoreTarget{Revision: 15}}, true},
 		"a rewound revision":  {EtcdRequest{Target: &v1alpha1.RestoreTarget{Revision: 25}}, false},
 	} {
+		if p, text := planOf(t, status, c.request); strings.Contains(p.Blocked, "--allow-disabling-authentication") != c.disables {
+			t.Errorf("%s, without consent: got %s", name, text)
+		}
+		c.request.AllowDisablingAuthentication = true
 		p, text := planOf(t, status, c.request)
-		if p.Order.Restore.AllowDisablingAuthentication != c.disables || strings.Contains(text, "Authentication may be disabled") != c.disables {
+		if !p.Order.Restore.AllowDisablingAuthentication || strings.Contains(text, "Authentication may be disabled") != c.disables {
 			t.Errorf("%s: got %+v and %s", name, p.Order.Restore, text)
 		}
 	}

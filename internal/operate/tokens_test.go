@@ -19,7 +19,7 @@ func TestPlanNamesUsersWithStaleTokens(t *testing.T) {
 		"disabled":          {&v1alpha1.Auth{Users: &users, Disabled: true}, ""},
 		"no authentication": {},
 	} {
-		for _, request := range []EtcdRequest{{}, {Target: &v1alpha1.RestoreTarget{Latest: true}}} {
+		for _, request := range []EtcdRequest{{Snapshot: ofSixOClock}, {Target: &v1alpha1.RestoreTarget{Latest: true}}} {
 			kube, e := etcdWithRecording(v1alpha1.EtcdStatus{})
 			e.Spec.Etcd = &v1alpha1.EtcdConfig{Auth: c.auth}
 			p, err := PlanEtcd(t.Context(), kube, e, request)

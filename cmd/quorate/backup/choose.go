@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
 )
@@ -21,7 +21,7 @@ func (w *workspace) choose(ctx context.Context, q backup.Request) (changes.Point
 	}
 	if errors.As(err, new(backup.UndoError)) {
 		return s.Point, fmt.Errorf("the latest state is a safety snapshot, which has the data from before restore %s. "+
-			"To save it, replace --latest with --snapshot %s", s.Base.UndoOf, s.Base.Name)
+			"To save it, use --snapshot %s without --latest", s.Base.UndoOf, s.Base.Name)
 	}
 	return s.Point, w.explainRefusal(err)
 }
@@ -51,10 +51,16 @@ func (w *workspace) printWarnings(p changes.Point) {
 	}
 }
 
-// suggestLatest says so if the default snapshot is not the newest state.
-func (w *workspace) suggestLatest(s source, m snapshot.Meta) {
-	if s.isAtEnd() && s.snapshot == "" && len(w.ranges) > 0 && w.ranges[0].ToRevision > max(m.Revision, 1) {
-		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n",
-			max(m.Revision, 1), w.ranges[0].ToRevision, s.flagPrefix)
+// request connects to the backup, and returns what a source asks of it. One that names nothing gets the recorded changes too.
+func (w *workspace) request(ctx context.Context, s source) (backup.Request, error) {
+	target, err := s.target(w.now())
+	if err == nil {
+		err = w.connectTo(ctx, s.backup)
 	}
+	// The status of a recreated backup lists the changes only after a while.
+	isUnlisted := w.backup != nil && w.backup.BackupSpec().Continuous != nil && w.backup.BackupStatus().Continuous == nil
+	if target == nil && s.snapshot == "" && (len(w.ranges) > 0 || isUnlisted) {
+		target = &v1alpha1.RestoreTarget{Latest: true}
+	}
+	return backup.Request{Snapshot: s.snapshot, Target: target}, err
 }

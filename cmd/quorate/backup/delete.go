@@ -95,16 +95,12 @@ func (w *workspace) deleteSnapshots(cmd *cobra.Command, d deleteOptions) error {
 	if d.planOnly {
 		return nil
 	}
-	person := cli.NewPerson(cmd.InOrStdin(), w.stderr)
-	if !d.yes {
-		if err := person.Agree("\nDelete this data?"); err != nil {
-			return err
-		}
-	}
 	if w.repository.Owner == standalone.OwnerOf(d.confirm) { // quorate backup list shows such a backup under its --name.
 		d.confirm = cluster
 	}
-	if err := person.Confirm(cluster, d.confirm, "Type the cluster name to confirm: "); err != nil {
+	if err := cli.NewPerson(cmd.InOrStdin(), w.stderr).Confirm(cli.Confirmation{
+		Question: "\nDelete this data?", NameRequest: "Type the cluster name to confirm: ", Name: cluster, IsAgreed: d.yes, GivenName: d.confirm,
+	}); err != nil {
 		return err
 	}
 	// A restore may have begun while the prompt waited.

@@ -36,7 +36,7 @@ summary by prefix or, for Kubernetes objects, by namespace and kind. It has no v
 that was rewritten with the same value has not changed. Differences do not affect the exit code.
 
 --snapshot, --revision, --time and --latest select the first state. The flags that begin with
---to select the second, which defaults to the newest snapshot. If --snapshot is the only named
+--to select the second, which defaults to the latest state. If --snapshot is the only named
 snapshot and another of these flags is set, both states are read from that snapshot. Without
 any of these flags, the two newest snapshots are compared.
 
@@ -100,7 +100,9 @@ func (w *workspace) openBoth(ctx context.Context, from, to source) (a, b *opened
 	if a, err = w.open(ctx, from); err != nil {
 		return nil, nil, err
 	}
-	b, err = w.open(ctx, to)
+	if b, err = w.open(ctx, to); errors.As(err, new(flagsError)) {
+		err = fmt.Errorf("%w. For the second state, write these flags as --to-snapshot and --to-revision", err)
+	}
 	return a, b, err
 }
 

@@ -65,7 +65,7 @@ func newExportCommand(o *options) *cobra.Command {
 		Use:   "export (BACKUP | --file FILE)",
 		Short: "Print Kubernetes objects from a snapshot as YAML",
 		Long:  exportHelp,
-		Example: `  quorate backup export hourly -n factory --from-namespace shop --include-secrets > shop.yaml
+		Example: `  quorate backup export hourly -n factory --time 20m --from-namespace shop --include-secrets > shop.yaml
   quorate backup export hourly -n factory --kind deployment,service -l app=web
   quorate backup export --file snapshot.db --encryption-config encryption.yaml --kind secret --name database`,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.export(cmd, args, e) },

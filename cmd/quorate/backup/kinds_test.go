@@ -14,7 +14,7 @@ import (
 )
 
 func TestSaveChoosesTheNewestDefaultSnapshot(t *testing.T) {
-	w := newStoreWorld(t)
+	w := newEmptyStoreWorld(t)
 	at, _ := snapshot.ParseName(threeOClock)
 	base := snapshot.Meta{
 		Name: threeOClock, Time: at, Namespace: "factory", Cluster: "external:main", EtcdUID: twoOClock, EtcdClusterID: "c1",

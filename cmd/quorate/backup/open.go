@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -93,21 +92,18 @@ func (w *workspace) openFile(ctx context.Context, path string, f *opened) error 
 }
 
 func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
-	target, err := s.target(w.now())
-	if err == nil {
-		err = w.connectTo(ctx, s.backup)
-	}
+	q, err := w.request(ctx, s)
 	if err != nil {
 		return err
 	}
 	limited, cancel := progress.WithTimeout(ctx, downloadPatience)
 	defer cancel()
-	p, err := w.choose(limited, backup.Request{Snapshot: s.snapshot, Target: target})
+	p, err := w.choose(limited, q)
 	if err != nil {
 		return progress.Explain(limited, err)
 	}
 	f.name, f.backup = p.Base.Name, w.backup
-	if target != nil {
+	if q.Target != nil {
 		f.revision = p.Revision
 	}
 	w.printWarnings(p)
@@ -115,14 +111,10 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	if len(p.Segments) > 0 {
 		what, f.name = p.String(), f.name+" with recorded changes"
 	}
-	f.path = w.paths[what]
-	if f.path == "" {
-		fmt.Fprintf(w.stderr, "Reading %s.\n", what)
-	}
-	w.suggestLatest(s, p.Base)
-	if f.path != "" {
+	if f.path = w.paths[what]; f.path != "" {
 		return nil
 	}
+	fmt.Fprintf(w.stderr, "Reading %s.\n", what)
 	path, erase, err := w.download(ctx, p)
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.name, err)

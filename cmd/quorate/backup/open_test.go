@@ -2,9 +2,11 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"testing"
 	"time"
@@ -80,9 +82,11 @@ func TestReadRecordedChanges(t *testing.T) {
 	replayed := func(revision, minute int) string {
 		return fmt.Sprintf("Reading revision %d (%s), from snapshot %s and the changes recorded after it.\n", revision, at(minute).Format(time.RFC3339), twoOClock)
 	}
-	w.gives(0, "order 17", base+"It ends at revision 5. To include the recorded changes up to revision 7, use --latest.\n", "get", "hourly", "/orders/0017")
-	w.gives(0, "From "+twoOClock+" at revision 4 to "+twoOClock+": 0 deleted, 0 changed, 0 added.\n",
-		base+"It ends at revision 5. To include the recorded changes up to revision 7, use --to-latest.\n", "diff", "hourly", "--revision", "4", "--prefix", "/o")
+	w.gives(0, "order 17", replayed(7, 30), "get", "hourly", "/orders/0017")
+	w.gives(1, "", replayed(7, 30)+"key /config was deleted at revision 7; to read its last value, use --revision 6\n", "get", "hourly", "/config")
+	w.gives(0, "b\x1b[2J\xff\n", base, "get", "hourly", "/config", "--snapshot", twoOClock)
+	w.gives(0, "From "+twoOClock+" at revision 4 to "+twoOClock+" with recorded changes at revision 7: 0 deleted, 0 changed, 0 added.\n",
+		base+replayed(7, 30), "diff", "hourly", "--revision", "4", "--prefix", "/o")
 	w.gives(0, "b\x1b[2J\xff\n", base, "get", "hourly", "/config", "--time", "2030-01-02T14:05:00Z")
 	w.gives(0, "c", replayed(6, 15), "get", "hourly", "/config", "--time", "2030-01-02T15:15:00+01:00")
 	w.gives(0, "c", replayed(6, 10), "get", "hourly", twoOClock, "/config", "--revision", "6")
@@ -145,4 +149,16 @@ func TestRevisionOfTwoEtcdsIsReadFromTheNewest(t *testing.T) {
 	if p, err := w.choose(t.Context(), backup.Request{Target: &target}); err != nil || p.Base.Name != threeOClock {
 		t.Errorf("got %s and %v", p, err)
 	}
+}
+
+type unreachableStore struct{ store.Store }
+
+func (unreachableStore) List(context.Context, string) iter.Seq2[store.Info, error] {
+	return func(yield func(store.Info, error) bool) { yield(store.Info{}, store.ErrUnreachable) }
+}
+
+func TestStoreThatOnlyTheClusterReaches(t *testing.T) {
+	w := newReadWorld(t, nil)
+	w.store = unreachableStore{w.store}
+	w.says(1, "history hourly /a -n factory", "run kubectl port-forward for it, and replace the backup's name with --store s3://")
 }

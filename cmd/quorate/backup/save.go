@@ -25,8 +25,8 @@ import (
 )
 
 const saveHelp = `Write a snapshot, a time or a revision as an ordinary snapshot file, and print the
-commands that restore it on each member. Without --snapshot, --time, --revision or --latest,
-the newest snapshot is saved. The command changes no cluster.
+commands that restore it on each member. Without --snapshot, --time or --revision, the
+latest state is saved, with all recorded changes. The command changes no cluster.
 
 The file's revision is raised above all that the object store has, and is marked as compacted,
 so that no client sees the revision go back. Alarms and a downgrade are cleared. --raw does
@@ -106,7 +106,7 @@ func newSaveCommand(o *options) *cobra.Command {
 	return cmd
 }
 
-// checkFlags keeps an unset variable in a script from selecting the newest snapshot.
+// checkFlags keeps an unset variable in a script from selecting the latest state.
 func (s saveOptions) checkFlags(cmd *cobra.Command) error {
 	switch flags := cmd.Flags(); {
 	case s.path == "" || s.path == "-":
@@ -134,19 +134,16 @@ func (s saveOptions) checkPath() error {
 }
 
 func (w *workspace) save(ctx context.Context, s saveOptions) (saved, error) {
-	target, err := s.target(w.now())
-	if err == nil {
-		err = w.connectTo(ctx, s.backup)
-	}
+	q, err := w.request(ctx, s.source)
 	if err != nil {
 		return saved{}, err
 	}
-	p, err := w.choose(ctx, backup.Request{Purpose: backup.ToSave, Snapshot: s.snapshot, Target: target})
+	q.Purpose = backup.ToSave
+	p, err := w.choose(ctx, q)
 	if err != nil {
 		return saved{}, err
 	}
 	fmt.Fprintf(w.stderr, "Saving %s.\n", p)
-	w.suggestLatest(s.source, p.Base)
 	screen.Waiting(w.stderr, "Waiting for the snapshot to be written")
 	how := backup.SaveOptions{Raw: s.raw, Worker: w.worker, Publish: s.deliver}
 	if w.backup != nil {

@@ -43,12 +43,18 @@ func writeIdentity(t *testing.T, path string) *snapshot.Key {
 	return key
 }
 
-// newStoreWorld has no Kubernetes. Its store has a snapshot at revision 11, and changes up to revision 14.
-func newStoreWorld(t *testing.T) *backupWorld {
+// newEmptyStoreWorld has no Kubernetes.
+func newEmptyStoreWorld(t *testing.T) *backupWorld {
 	w := newReadWorld(t, nil)
 	objects, err := store.NewFolder("bucket")
 	check(t, err)
 	w.api, w.store, w.key = nil, objects, writeIdentity(t, "identity")
+	return w
+}
+
+// newStoreWorld has a snapshot at revision 11, and changes up to revision 14.
+func newStoreWorld(t *testing.T) *backupWorld {
+	w := newEmptyStoreWorld(t)
 	w.storesHistory(twoOClock, "external:main", "/a", "/registry/namespaces/shop", "/c")
 	return w
 }
@@ -64,7 +70,8 @@ func TestReadWithOnlyTheStore(t *testing.T) {
 	w := newStoreWorld(t)
 	w.says(0, "list"+fromStore, "external:main  "+twoOClock, "2030-01-02T14:03:00Z  11-14")
 	w.says(0, "verify"+fromStore, twoOClock+"  yes")
-	w.says(0, "keys"+fromStore, "10 keys at revision 11", "up to revision 14, use --latest")
+	w.says(0, "keys"+fromStore, "13 keys at revision 14")
+	w.says(0, "keys --snapshot "+twoOClock+fromStore, "10 keys at revision 11")
 	w.says(0, "get /c --latest -o yaml"+fromStore, "modRevision: 14")
 	w.says(0, "history /a"+fromStore, "12        created", "(2030-01-02T14:03:00Z).\n")
 	w.says(0, "diff --revision 11 --to-latest"+fromStore, "0 deleted, 0 changed, 3 added")
@@ -104,11 +111,12 @@ func TestSave(t *testing.T) {
 	w := newStoreWorld(t)
 	const save = "save --output-file etcd.db" + fromStore
 	for flags, want := range map[string]string{
-		"":                            "10 keys at revision 1000000014. The snapshot holds only revision 1000000014.",
-		"--revision 3":                "2 keys at revision 1000000014.",
-		"--time 2030-01-02T14:01:30Z": "11 keys at revision 1000000014.",
-		"--raw":                       "10 keys at revision 11. The snapshot holds revisions 1 to 11.",
-		"--raw --latest":              "13 keys at revision 14. The snapshot holds revisions 1 to 14.",
+		"":                              "13 keys at revision 1000000014.",
+		"--snapshot " + twoOClock:       "10 keys at revision 1000000014. The snapshot holds only revision 1000000014.",
+		"--revision 3":                  "2 keys at revision 1000000014.",
+		"--time 2030-01-02T14:01:30Z":   "11 keys at revision 1000000014.",
+		"--raw --snapshot " + twoOClock: "10 keys at revision 11. The snapshot holds revisions 1 to 11.",
+		"--raw":                         "13 keys at revision 14. The snapshot holds revisions 1 to 14.",
 	} {
 		w.says(0, save+" --overwrite "+flags, "\netcdutl snapshot restore etcd.db ")
 		w.says(0, "keys --file etcd.db", want)
@@ -143,6 +151,10 @@ func TestSaveAfterTheClusterWasReplaced(t *testing.T) {
 	for _, flags := range []string{"", " --latest", " --raw"} {
 		w.says(1, save+flags, "listed newest first: --snapshot "+threeOClock, ";"+predecessor+" (2030-01-02T14:03:00Z")
 	}
+	for _, read := range []string{"get /a", "get /a --latest", "keys", "usage", "export", "history /a", "diff --snapshot " + twoOClock} {
+		w.says(1, read+fromStore, "listed newest first: --snapshot "+threeOClock)
+	}
+	w.says(0, "get /a -o yaml"+fromStore+predecessor, "modRevision: 12")
 	for _, flags := range []string{predecessor, " --revision 14", " --time 2030-01-02T14:03:00Z", " --latest " + twoOClock} {
 		w.says(0, save+" --raw"+flags, "Wrote etcd.db at revision 14.")
 	}

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -15,6 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/timeline"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // searchBackup passes on the changes in all snapshots and segments of the period.
@@ -33,6 +36,12 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 			return changes.Coverage{}, progress.Explain(listing, err)
 		}
 		search.End = &end
+	} else {
+		// The search copes with any other obstacle to the latest state, such as a gap.
+		_, err := w.repository.Select(listing, backup.Request{Target: &v1alpha1.RestoreTarget{Latest: true}})
+		if timeline.IsSuccessor(err) || errors.Is(err, store.ErrUnreachable) {
+			return changes.Coverage{}, progress.Explain(listing, w.explainRefusal(err))
+		}
 	}
 	isListed := false
 	covered, err := w.repository.Search(ctx, listing, search, func(recorded backup.Recorded) {

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
-const sourceHelp = `Without --snapshot, the newest snapshot is read, or one that holds --revision. With a continuous
-backup, --revision, --time and --latest also reach the changes that were recorded since.
+const sourceHelp = `Without --snapshot, --revision or --time, the latest state is read: the newest snapshot and the
+changes that a continuous backup has recorded since. --snapshot alone leaves those changes out.
 
 ` + accessHelp
 
@@ -48,7 +48,8 @@ func (s *source) addFlags(cmd *cobra.Command) {
 func (s *source) addTargetFlags(cmd *cobra.Command, prefix, verb string) {
 	s.flagPrefix = prefix
 	cmd.Flags().Int64Var(&s.revision, prefix+"revision", 0, verb+" the state at this etcd revision.")
-	cmd.Flags().Func(prefix+"time", verb+" the state at this `time`, such as 2030-01-02T15:04:05Z. Requires a continuous backup.", func(value string) error {
+	const atTime = " the state at this `time`, such as 2030-01-02T15:04:05Z, or 20m for twenty minutes ago. Requires a continuous backup."
+	cmd.Flags().Func(prefix+"time", verb+atTime, func(value string) error {
 		s.time = &value
 		return nil
 	})

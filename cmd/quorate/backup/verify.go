@@ -83,7 +83,7 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 	}
 	entries, err := w.snapshotsToVerify(ctx, name, v.all)
 	if err != nil {
-		return err
+		return w.explainUnreachable(err)
 	}
 	proofs := []proof{}
 	for _, e := range entries {
@@ -122,7 +122,7 @@ func (w *workspace) snapshotsToVerify(ctx context.Context, name string, all bool
 	if all {
 		return w.repository.SelectAll(ctx)
 	}
-	p, err := w.choose(ctx, backup.Request{Snapshot: name})
+	p, err := w.choose(ctx, backup.Request{Snapshot: name, AllowOutdated: true}) // proveLatest reports that doubt.
 	w.printWarnings(p)
 	return []snapshot.Meta{p.Base}, explainForVerify(err)
 }

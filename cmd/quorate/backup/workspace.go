@@ -15,10 +15,12 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 )
 
 const (
@@ -96,7 +98,22 @@ func (o *options) inWorkspace(cmd *cobra.Command, scratch string, use func(conte
 	case readsFile:
 		return explainChecksum(err)
 	}
-	return err
+	return w.explainUnreachable(err)
+}
+
+// explainUnreachable adds the advice for a store whose address works only inside the cluster.
+func (w *workspace) explainUnreachable(err error) error {
+	b := w.backup
+	if b == nil || !errors.Is(err, store.ErrUnreachable) {
+		return err
+	}
+	advice := "If only the cluster can reach the store, run kubectl port-forward for it, and replace the backup's name with --store " +
+		store.Location(b.BackupSpec().ObjectStore) + " --s3-endpoint http://127.0.0.1:PORT --identity FILE, or the other flags in --help"
+	if own, isEtcd := b.(*v1alpha1.EtcdBackup); isEtcd && own.Spec.Continuous != nil {
+		advice += ". To get deleted keys back, this machine need not reach the store: " +
+			shell.Command("quorate", "restore", "keys", own.Spec.EtcdRef.Name, "-n", own.Namespace, "--prefix", "PREFIX", "--time", "20m", "--plan")
+	}
+	return fmt.Errorf("%w. %s", err, advice)
 }
 
 // withHangups keeps signals from ending the process before it has cleaned up. A write to a closed pipe

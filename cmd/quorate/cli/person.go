@@ -43,20 +43,32 @@ func (p *Person) Agree(question string) error {
 	return nil
 }
 
-// Confirm wants a name repeated: the one given, else one that is typed.
-func (p *Person) Confirm(name, given, question string) error {
-	typed := given
-	if given == "" {
-		var err error
-		typed, err = p.prompt(question)
-		if errors.Is(err, errUnasked) {
+// Confirmation is a question, and then a request to repeat a cluster's name.
+type Confirmation struct {
+	Question, NameRequest, Name string
+	// IsAgreed and GivenName are the answers of the flags --yes and --confirm.
+	IsAgreed  bool
+	GivenName string
+}
+
+// Confirm asks for the answers that no flag has given. If nobody answers, the error names all flags that are missing.
+func (p *Person) Confirm(c Confirmation) (err error) {
+	if !c.IsAgreed {
+		err = p.Agree(c.Question)
+	}
+	typed := c.GivenName
+	switch {
+	case errors.Is(err, errUnasked) && typed == "":
+		return fmt.Errorf("%w, and --confirm to pass the name", err)
+	case err == nil && typed == "":
+		if typed, err = p.prompt(c.NameRequest); errors.Is(err, errUnasked) {
 			return fmt.Errorf("%w. Use --confirm to pass the name", err)
 		}
-		if err != nil {
-			return err
-		}
 	}
-	return operate.Confirm("cluster", name, typed)
+	if err != nil {
+		return err
+	}
+	return operate.Confirm("cluster", c.Name, typed)
 }
 
 // prompt gives one line. An end without a line is nobody's answer.

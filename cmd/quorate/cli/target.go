@@ -11,9 +11,12 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// ParseTime reads the value of a flag, such as --time, as a time in the past. It returns the time in UTC and in
-// whole seconds, or a usage error.
+// ParseTime reads the value of a flag, such as --time, as a time in the past, or as how long ago that was. It returns the time in UTC
+// and in whole seconds, or a usage error.
 func ParseTime(flag, value string, now time.Time) (time.Time, error) {
+	if ago, err := time.ParseDuration(value); err == nil && ago > 0 {
+		return now.Add(-ago).UTC().Truncate(time.Second), nil
+	}
 	t, err := time.Parse(time.RFC3339, value)
 	if err == nil && t.After(now) {
 		return time.Time{}, UsageError(fmt.Errorf("%s %s is in the future: it is %s now. Check the time zone", flag, value, now.In(t.Location()).Format(time.RFC3339)))
@@ -26,7 +29,8 @@ func ParseTime(flag, value string, now time.Time) (time.Time, error) {
 			return time.Time{}, UsageError(fmt.Errorf("%s %s has no time zone. Write %s for UTC, or add an offset such as +01:00", flag, value, t.Format(time.RFC3339)))
 		}
 	}
-	return time.Time{}, UsageError(fmt.Errorf("%s %q is not a time in RFC 3339 format, such as 2030-01-02T15:04:05Z or 2030-01-02T16:04:05+01:00", flag, value))
+	return time.Time{}, UsageError(fmt.Errorf("%s %q is neither a time in RFC 3339 format, such as 2030-01-02T15:04:05Z, "+
+		"nor how long ago that was, such as 20m or 1h30m", flag, value))
 }
 
 // TargetFlags are --time, --revision and --latest.
@@ -40,7 +44,8 @@ type TargetFlags struct {
 // AddFlags defines the flags, and their hidden aliases --to-time, --to-revision and --to-latest.
 func (f *TargetFlags) AddFlags(flags *pflag.FlagSet) {
 	f.flags = flags
-	flags.StringVar(&f.time, "time", "", "Restore the state at a time, such as 2030-01-02T15:04:05Z. Requires a continuous backup.")
+	flags.StringVar(&f.time, "time", "",
+		"Restore the state at a time, such as 2030-01-02T15:04:05Z, or 20m for twenty minutes ago. Requires a continuous backup.")
 	flags.Int64Var(&f.revision, "revision", 0,
 		"Restore the state at an etcd revision, from a continuous backup or from the history inside a snapshot.")
 	flags.BoolVar(&f.latest, "latest", false,

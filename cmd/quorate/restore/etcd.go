@@ -21,7 +21,8 @@ import (
 const etcdHelp = `Restore an Etcd from a snapshot of its EtcdBackup. All writes after the snapshot are lost.
 
 With --time, --revision or --latest, the controller first builds a snapshot
-with that state, while the members keep running.
+with that state, while the members keep running. If changes were recorded after
+the newest snapshot, one of these flags or --snapshot is required.
 
 With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
 from its most up-to-date surviving member. Use --without for each member whose node
@@ -46,10 +47,10 @@ const etcdExample = `  # Show what a restore of the newest state would lose
   # Restore the newest state, with all recorded changes, and wait until the restore ends
   quorate restore etcd orders --latest --override --follow
 
-  # Restore the state at a time, from a continuous backup
-  quorate restore etcd orders --time 2030-01-02T15:04:05Z --override --follow
+  # Restore the state of twenty minutes ago, from a continuous backup
+  quorate restore etcd orders --time 20m --override --follow
 
-  # Restore the newest snapshot, without the changes that were recorded after it
+  # Restore the newest snapshot of a backup that is not continuous
   quorate restore etcd orders --override --follow
 
   # Recover from a lost quorum, without two members whose nodes are gone
@@ -79,6 +80,8 @@ func newEtcdCommand(version string) *cobra.Command {
 		"They must stay powered off. Can be repeated.", o.addForeignIDs)
 	cmd.Flags().BoolVar(&o.allowUnchecked, "allow-unchecked-foreign", false,
 		"Let --without-foreign give up members that no agent could check. Check yourself that they are powered off.")
+	cmd.Flags().BoolVar(&o.allowDisablingAuthentication, "allow-disabling-authentication", false,
+		"Restore data that may have authentication disabled into a cluster that requires it.")
 	o.flags.AddFlags(cmd.Flags())
 	return cmd
 }
@@ -129,6 +132,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	plan, err := operate.PlanEtcd(ctx, kube, e, operate.EtcdRequest{
 		RecoverQuorum: o.recoverQuorum, Backup: l.backup, Snapshot: l.snapshot, Target: l.target, WithoutUndo: l.withoutUndo, Without: o.recoverPart.without,
 		WithoutForeign: o.withoutForeign, AllowUncheckedForeign: o.allowUnchecked, WriteStopDeadline: l.writeStopDeadline,
+		AllowDisablingAuthentication: o.allowDisablingAuthentication,
 	})
 	if err != nil {
 		return err
@@ -186,12 +190,10 @@ func submitEtcdPlan(ctx context.Context, kube client.Client, plan *operate.EtcdP
 	if err := create.DryRun(ctx, kube); err != nil {
 		return nil, errors.New(strings.Join(operate.Reasons(err), " "))
 	}
-	if !l.yes {
-		if err := person.Agree("\n" + plan.Title + "?"); err != nil {
-			return nil, err
-		}
-	}
-	if err := person.Confirm(op.Spec.Confirm, l.confirm, "Type the name of the Etcd to confirm: "); err != nil {
+	if err := person.Confirm(cli.Confirmation{
+		Question: "\n" + plan.Title + "?", NameRequest: "Type the name of the Etcd to confirm: ", Name: op.Spec.Confirm,
+		IsAgreed: l.yes, GivenName: l.confirm,
+	}); err != nil {
 		return nil, err
 	}
 	if err := create.Send(ctx, kube); err != nil {

@@ -112,7 +112,7 @@ func TestKeysCreatesNoOperation(t *testing.T) {
 		{&keysAPI{}, "--plan --prefix \xff", cli.ExitUsage, "must be UTF-8"},
 		{&keysAPI{}, "--plan --prefix /o --revision 0", cli.ExitUsage, "at least 1"},
 		{&keysAPI{}, "--plan --prefix /o --snapshot=", cli.ExitUsage, "must not be empty"},
-		{&keysAPI{}, "--plan --prefix /o --time=", cli.ExitUsage, "is not a time"},
+		{&keysAPI{}, "--plan --prefix /o --time=", cli.ExitUsage, "is neither a time"},
 		{&keysAPI{}, "--plan --prefix /o --revision 7 --time 2020-01-02T15:04:05Z", cli.ExitUsage, "only one of"},
 	} {
 		got := execute(t, "", "keys orders "+test.flags, serve(t, test.api)...)

@@ -60,7 +60,7 @@ const talosExample = `  # Show what a restore of a continuous backup's latest st
   # Restore that state and wait until the restore ends
   quorate restore talos --latest --override --follow
 
-  # Restore the newest snapshot, without any changes that were recorded after it
+  # Restore the newest snapshot of a backup that is not continuous
   quorate restore talos --override --follow
 
   # Restore the state at a time, from a continuous backup
@@ -113,7 +113,7 @@ func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.cluster, "cluster", "", "The same as the argument NAME.")
 	flags.StringVar(&o.backup, "backup", "", "Name of the backup that has the snapshot. Not needed if the cluster has only one backup.")
 	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, "+
-		"excluding the safety snapshots taken before restores. With --time, --revision or --latest, it names the snapshot to start from.")
+		"excluding safety snapshots, unless changes were recorded after it. With --time, --revision or --latest, it names the snapshot to start from.")
 	flags.BoolVar(&o.override, "override", false, "Confirm that you accept the data loss shown in the plan. Requires the RBAC verb override.")
 	flags.BoolVar(&o.planOnly, "plan", false, "Print the plan and exit without changing anything.")
 	flags.BoolVar(&o.follow, "follow", false, "Show progress until the restore ends.")
@@ -271,12 +271,10 @@ func (l *live) agree() error {
 	default:
 		fmt.Fprintf(l.person.Out, "\nAll writes from the last %s will be lost.\n", duration.HumanDuration(time.Duration(l.plan.Lost.Seconds)*time.Second))
 	}
-	if !l.yes {
-		if err := l.person.Agree(fmt.Sprintf("\nRestore etcd of cluster %s?", l.plan.ConfirmName)); err != nil {
-			return err
-		}
-	}
-	return l.person.Confirm(l.plan.ConfirmName, l.confirm, "Type the cluster name to confirm: ")
+	return l.person.Confirm(cli.Confirmation{
+		Question: fmt.Sprintf("\nRestore etcd of cluster %s?", l.plan.ConfirmName), NameRequest: "Type the cluster name to confirm: ",
+		Name: l.plan.ConfirmName, IsAgreed: l.yes, GivenName: l.confirm,
+	})
 }
 
 func (l *live) printResult(op *v1alpha1.TalosOperation) error {

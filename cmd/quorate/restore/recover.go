@@ -265,16 +265,14 @@ func recoverCluster(ctx context.Context, r *offline.Recovery, said liveOptions, 
 		}
 		return cli.PrintData(stdout, recovered{Plan: plan}, output)
 	}
-	if !said.yes {
-		question := "Recover etcd"
-		if plan.Abandons {
-			question = "Give up the restore"
-		}
-		if err := p.Agree(fmt.Sprintf("\n%s of cluster %s?", question, plan.Cluster)); err != nil {
-			return err
-		}
+	question := "Recover etcd"
+	if plan.Abandons {
+		question = "Give up the restore"
 	}
-	if err := p.Confirm(plan.Cluster, said.confirm, "Type the cluster name to confirm: "); err != nil {
+	if err := p.Confirm(cli.Confirmation{
+		Question: fmt.Sprintf("\n%s of cluster %s?", question, plan.Cluster), NameRequest: "Type the cluster name to confirm: ",
+		Name: plan.Cluster, IsAgreed: said.yes, GivenName: said.confirm,
+	}); err != nil {
 		return err
 	}
 	result, err := r.Run(ctx, plan)

@@ -26,6 +26,8 @@ type options struct {
 	target         *cli.TargetFlags
 	output         string
 
+	allowDisablingAuthentication bool
+
 	// restoreFlags defines the flags of all three kinds of restore. Each subcommand picks its own.
 	restoreFlags *pflag.FlagSet
 }

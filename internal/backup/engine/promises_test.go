@@ -227,7 +227,7 @@ func (g *generator) checkDefault() {
 	want := expectation{
 		snapshot: restorable.name, revision: restorable.revision, mustRefuse: g.current.isEmptySuccessor || restorable.name == "",
 	}
-	g.checkSelect("default", nil, expectation{snapshot: newest.name, revision: newest.revision}, want)
+	g.checkSelect("default", nil, expectation{snapshot: newest.name, revision: newest.revision, mustRefuse: g.current.isEmptySuccessor}, want)
 
 	view := listed.View{TalosEtcdBackupStatus: g.current.host.Status}
 	s, exists := view.Snapshot("")
@@ -242,7 +242,7 @@ func (g *generator) checkLatest() {
 	target, revision, newest := &v1alpha1.RestoreTarget{Latest: true}, g.newestRestorable(g.current), g.newestSnapshot(takenKinds)
 	precedesGap := slices.ContainsFunc(g.current.segments, func(s changes.Segment) bool { return s.Last > revision })
 	mayUndo := newest.kind == snapshot.KindSafety && newest.revision == revision
-	g.checkSelect("latest", target, expectation{revision: revision, mustRefuse: precedesGap},
+	g.checkSelect("latest", target, expectation{revision: revision, mustRefuse: precedesGap || g.current.isEmptySuccessor},
 		expectation{revision: revision, mustRefuse: precedesGap || mayUndo || g.current.isEmptySuccessor})
 
 	view := listed.View{TalosEtcdBackupStatus: g.current.host.Status}

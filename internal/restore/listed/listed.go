@@ -44,6 +44,13 @@ func (v View) NewestRange() (v1alpha1.RestorableRange, bool) {
 	return v.Continuous.Ranges[0], true
 }
 
+// RangeAfter returns the newest range, and whether that has changes after a snapshot of the current cluster.
+func (v View) RangeAfter(s v1alpha1.Snapshot) (v1alpha1.RestorableRange, bool) {
+	newest, isRecorded := v.NewestRange()
+	// An empty cluster is at revision 1, and its snapshot at 0.
+	return newest, isRecorded && !s.OfEarlierEtcd && !s.Concurrent && newest.ToRevision != max(s.Revision, 1) && newest.To.After(s.Time.Time)
+}
+
 // EndsAtSafetySnapshot returns the newest snapshot, and whether that is a safety snapshot, or the first part
 // of one, which no recorded change follows.
 func (v View) EndsAtSafetySnapshot() (v1alpha1.Snapshot, bool) {

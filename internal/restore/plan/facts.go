@@ -49,6 +49,9 @@ func (f *facts) plan() *Plan {
 		ApplicationData: prospect.ApplicationData,
 		ConfirmName:     f.cluster.Name, OverrideRequired: true, RecoverCommand: prospect.Recovery.Command(),
 	}
+	if why := UnnamedStateBlocker(f.backup, f.snapshot); why != "" && f.request.Snapshot == "" && f.request.Target == nil {
+		p.Blocked = slices.Insert(p.Blocked, 0, restoring.Block{Reason: restoring.BlockedUnnamed, Message: why})
+	}
 	p.Warnings = f.warnings(p, prospect)
 	return p
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -176,11 +176,32 @@ func leader(ctx context.Context, kube client.Reader, pods []corev1.Pod) (string,
 // NewerChanges returns a sentence if a backup has recorded changes after a snapshot, which a restore of that
 // snapshot would not use.
 func NewerChanges(b v1alpha1.Backup, s v1alpha1.Snapshot) string {
-	newest, isRecorded := listed.Of(b).NewestRange()
-	if !isRecorded || s.OfEarlierEtcd || s.Concurrent || newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
+	newest, isNewer := listed.Of(b).RangeAfter(s)
+	if !isNewer {
 		return ""
 	}
-	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, restore to the latest state or to a time (on the command line, --latest or --time).", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)
+	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). "+
+		"To keep them, restore to the latest state or to a time (on the command line, --latest or --time).",
+		b.GetName(), conditions.Time(newest.To.Time), newest.ToRevision)
+}
+
+// UnnamedStateBlocker returns why a restore has to name its state instead of using the newest snapshot, or "". That snapshot lacks
+// the later changes, and the latest state may have the mistake that the restore is to undo.
+func UnnamedStateBlocker(b v1alpha1.Backup, newestSnapshot v1alpha1.Snapshot) string {
+	for _, earlier := range b.BackupStatus().EarlierEtcds {
+		if string(earlier.Snapshot) == newestSnapshot.Name && earlier.Revision > max(newestSnapshot.Revision, 1) {
+			return fmt.Sprintf("Backup %s has recorded changes of an earlier Etcd after the newest snapshot, so choose the state to restore: "+
+				"--snapshot %[2]s --revision %[3]d for all of them, or --snapshot %[2]s for none of them.", b.GetName(), earlier.Snapshot, earlier.Revision)
+		}
+	}
+	newest, isNewer := listed.Of(b).RangeAfter(newestSnapshot)
+	if !isNewer {
+		return ""
+	}
+	return fmt.Sprintf("Backup %s has recorded changes after the newest snapshot, so choose the state to restore: "+
+		"--latest for all of them, up to revision %d; --time %s or an earlier time, back to %s, for the state before a mistake; "+
+		"or --snapshot %s for none of them.",
+		b.GetName(), newest.ToRevision, conditions.Time(newest.To.Time), conditions.Time(newest.From.Time), newestSnapshot.Name)
 }
 
 // ConcurrentHistory returns a warning if a backup lists snapshots of another cluster that ran at the same time.

@@ -185,7 +185,7 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	}
 	if p.RequestedTarget != nil {
 		say("etcd's own users and roles are those of the base snapshot. Kubernetes' RBAC objects are restored like all others.")
-	} else if note := NewerChanges(f.backup, f.snapshot); note != "" {
+	} else if note := NewerChanges(f.backup, f.snapshot); note != "" && f.request.Snapshot != "" { // Otherwise the plan is blocked.
 		say("%s", note)
 	}
 	say("The Kubernetes API will be unavailable from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.")

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -61,5 +63,25 @@ func TestPlanOfASnapshotInParts(t *testing.T) {
 	p, err := Make(t.Context(), apiServer(t, nil, world()...), open, Request{Namespace: "default", Snapshot: name}, later)
 	if must(t, err); p.Snapshot != name || p.SnapshotRevision != 14 || !p.Signed || p.ResolvedTarget != nil || len(p.Blocked)+len(p.Unknown) > 0 {
 		t.Errorf("got %+v", p)
+	}
+}
+
+func TestUnnamedStateIsBlockedByLaterChanges(t *testing.T) {
+	objects := world()
+	for _, o := range objects {
+		if b, ok := o.(*v1alpha1.TalosEtcdBackup); ok {
+			recorded := v1alpha1.RestorableRange{From: metav1.NewTime(taken), To: metav1.NewTime(later), ToRevision: 1 << 20}
+			b.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{recorded}}
+		}
+	}
+	open := func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Access, error) {
+		return nil, errors.New("the status alone decides")
+	}
+	for snapshot, isBlocked := range map[string]bool{"": true, newest: false} {
+		p, err := Make(t.Context(), apiServer(t, nil, objects...), open, Request{Namespace: "default", Snapshot: snapshot}, later)
+		must(t, err)
+		if strings.Contains(fmt.Sprint(p.Blocked), "or --snapshot "+newest+" for none of them") != isBlocked {
+			t.Errorf("with the snapshot %q, got the blockers %v", snapshot, p.Blocked)
+		}
 	}
 }

@@ -106,7 +106,7 @@ func TestRestoreToATime(t *testing.T) {
 	last, latest := p.contents()
 	v.awaitRecorded(last, moment)
 
-	p.quorate("restore etcd main --plan", 0, "has recorded newer changes")
+	p.quorate("restore etcd main --plan", 1, "choose the state to restore")
 	p.quorate(restoreLine+" --time 2020-01-02T15:04:05Z", 1, "No backup can restore the state at 2020-01-02T15:04:05Z")
 
 	p.destroy(0)

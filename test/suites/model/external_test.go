@@ -163,7 +163,7 @@ func (h *history) wipe() bool {
 	mayCompact := h.leaveTrace()
 	h.note("wipe the cluster")
 	h.replace(mayCompact, func() { h.refound("") })
-	h.saveAndCompare(pick(h, h.latest, h.defaultSnapshot))
+	h.saveAndCompare(pick(h, h.latest, h.defaultState))
 	return true
 }
 

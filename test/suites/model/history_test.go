@@ -78,7 +78,7 @@ func externalActions() []action {
 		{"prune", 1, (*history).prune},
 		{"save", 12, func(h *history) bool { return h.saveAndCompare(h.anyListed) }},
 		{"save the latest", 5, func(h *history) bool { return h.saveAndCompare(h.latest) }},
-		{"save the default", 3, func(h *history) bool { return h.saveAndCompare(h.defaultSnapshot) }},
+		{"save the default", 3, func(h *history) bool { return h.saveAndCompare(h.defaultState) }},
 		{"restore a saved file", 4, (*history).restoreSaved},
 		{"restore a raw snapshot", 5, (*history).restoreRaw},
 		{"wipe", 4, (*history).wipe},

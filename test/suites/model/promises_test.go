@@ -166,6 +166,9 @@ func (h *history) readAndCompare(p promise, t *target) output {
 
 // compareOutput takes the result of quorate backup get.
 func (h *history) compareOutput(p promise, t *target, out output, err error) {
+	if t.isImplicit() && h.isRefusedAsSuccessor(out) {
+		return
+	}
 	if err != nil {
 		h.fail(listedIsRead, "%v", err)
 		return
@@ -328,6 +331,9 @@ func (h *history) searchHistory() bool {
 	}
 	h.note("search the history for deletions")
 	out, err := h.quorate("backup history %s --deleted -o json", backupName)
+	if h.isRefusedAsSuccessor(out) {
+		return true
+	}
 	if err != nil {
 		h.fail(deletionIsFound, "%v", err)
 		return true

@@ -43,13 +43,18 @@ func (h *history) restore(choose func() *target) bool {
 	return true
 }
 
-// restoreTarget follows the advice of an operation that is paused because of authentication.
+// restoreTarget follows the advice of a plan that is blocked, or an operation that is paused, because of authentication.
 func (h *history) restoreTarget(t *target, flags string) (output, error) {
-	out, err := h.runRestore(t.flags("--", "--snapshot=") + " " + flags)
+	const consent = " --allow-disabling-authentication"
+	selection := t.flags("--", "--snapshot=")
+	out, err := h.runRestore(selection + " " + flags)
 	if err != nil && out.says("would disable authentication") && h.timeline.current().wasEverClosed() {
 		h.note("paused, because the plan did not know of the authentication")
 		_, advice, _ := strings.Cut(out.stderr, "would disable authentication")
-		return h.runRestore(advisedTarget.FindString(advice) + " " + flags)
+		return h.runRestore(advisedTarget.FindString(advice) + " " + flags + consent)
+	}
+	if err != nil && out.says("Authentication may be disabled") {
+		return h.runRestore(selection + " " + flags + consent)
 	}
 	return out, err
 }
@@ -96,7 +101,7 @@ func (h *history) checkDefault() {
 		if !s.Additional && h.settings.schedule != everyMinute {
 			return fmt.Errorf("%s counts for the retention", s.Name)
 		}
-		out, err := h.quorate("restore etcd %s --plan", etcdName)
+		out, err := h.quorate("restore etcd %s --plan --allow-disabling-authentication", etcdName)
 		if e.isOutdated || h.isEmptySuccessor() {
 			return require(err != nil && out.says(predecessorRefusal), "the plan is not refused: %s%s", out.stdout, out.stderr)
 		}
@@ -145,6 +150,8 @@ func (h *history) checkRefusal(t *target, isRecorded bool, out output, err error
 		h.note("refused, because the Etcd lacks its predecessor's data")
 	case t.latest && !isRecorded && (isNewEtcd || out.says("is safety snapshot") || out.says("no unbroken recording")):
 		h.note("refused, because the newest state has no snapshot yet")
+	case t.isImplicit() && !t.latest && len(h.list().Continuous.Ranges) > 0 && out.says("choose the state to restore"):
+		h.note("refused, because changes were recorded after the newest snapshot")
 	default:
 		h.fail(listedIsRestored, "%v", err)
 	}

@@ -29,20 +29,28 @@ func (h *history) save(t *target, flags string) (file string, shown output) {
 	} else {
 		shown, err = h.saveOffline(t, flags, file)
 	}
-	e := h.timeline.current()
 	switch {
 	case err == nil && t.isImplicit() && h.isEmptySuccessor():
 		h.fail(noEmptySuccessor, "the file was saved: %s%s", shown.stdout, shown.stderr)
 	case err == nil:
 		return file, shown
-	case t.isImplicit() && e.etcd > 0 && e.first < revisionBump && shown.says(predecessorRefusal):
-		h.note("refused, because the cluster lacks its predecessor's data")
+	case t.isImplicit() && h.isRefusedAsSuccessor(shown):
 	case t.latest && !isRecorded && shown.says("no unbroken recording"):
 		h.note("refused, because the newest state has no snapshot yet")
 	default:
 		h.fail(listedIsSaved, "%v", err)
 	}
 	return "", shown
+}
+
+// isRefusedAsSuccessor accepts that refusal only for a cluster that may lack the data of an earlier one.
+func (h *history) isRefusedAsSuccessor(shown output) bool {
+	e := h.timeline.current()
+	isRefused := (e.etcd > 0 && e.first < revisionBump || e.mayLackEarlierData()) && shown.says(predecessorRefusal)
+	if isRefused {
+		h.note("refused, because the cluster lacks its predecessor's data")
+	}
+	return isRefused
 }
 
 func (h *history) saveOffline(t *target, flags, file string) (shown output, err error) {

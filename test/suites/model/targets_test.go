@@ -14,6 +14,8 @@ type target struct {
 	time     time.Time
 	revision int64
 	latest   bool
+	// hasNoFlag leaves out --latest, for a command whose default that is.
+	hasNoFlag bool
 	// snapshot is the target itself, or the base of a time or a revision.
 	snapshot string
 
@@ -26,6 +28,7 @@ func (t *target) isImplicit() bool { return t.time.IsZero() && t.revision == 0 &
 // flags returns the target for a command. Commands differ in the prefix of the flags, and in how they take a snapshot.
 func (t *target) flags(prefix, snapshotFlag string) (flags string) {
 	switch {
+	case t.hasNoFlag:
 	case t.latest:
 		flags = prefix + "latest"
 	case t.revision != 0:
@@ -155,6 +158,16 @@ func (h *history) latest() *target {
 		}
 	}
 	return &target{latest: true, moments: h.timeline.since(newest)}
+}
+
+// defaultState is what a command that reads or saves takes without a flag.
+func (h *history) defaultState() *target {
+	if h.settings.window == 0 && len(h.list().Continuous.Ranges) == 0 {
+		return h.defaultSnapshot()
+	}
+	t := h.latest()
+	t.hasNoFlag = true
+	return t
 }
 
 // defaultSnapshot is the newest one that is no safety snapshot. Another one may be listed before the command runs.

@@ -36,8 +36,9 @@ func (f *factory) export(t *testing.T) {
 	}
 	s := shop.Create(ctx, t, kubectl)
 	f.quorate(t, "backup now daily -n factory")
+	export := "backup export daily -n factory --from-namespace shop --include-secrets --snapshot " + f.snapshots(t)[0].Name
 	s.Delete(ctx, t)
-	manifests, err := f.stdout(ctx, t, "", site.Quorate, strings.Fields("backup export daily -n factory --from-namespace shop --include-secrets")...)
+	manifests, err := f.stdout(ctx, t, "", site.Quorate, strings.Fields(export)...)
 	must(t, err)
 	_, err = kubectl(ctx, manifests, "apply", "-f", "-")
 	must(t, err)

@@ -31,7 +31,7 @@ func TestEtcdAtOtherAddressesThanTheTalosAPI(t *testing.T) {
 	s.after(t)
 	s.awaitRecording(t)
 
-	plan := []string{"restore", "talos", "--plan", "-n", restoreworld.Namespace}
+	plan := []string{"restore", "talos", "--plan", "--snapshot", snapshot, "-n", restoreworld.Namespace}
 	lacks(t, s.types(t, "", plan...).ends(0), "unreachable", "cannot be reached", "encryption key")
 	offline := s.offlinePlan(snapshot)
 	lacks(t, s.types(t, "", offline...).ends(0, "at revision"), "unreachable", "encryption key")

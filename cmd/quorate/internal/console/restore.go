@@ -51,11 +51,12 @@ func suggested(backups []v1alpha1.TalosEtcdBackup) (newest operate.Snapshot) {
 	return newest
 }
 
-// preselected is zero if the suggested snapshot is of a cluster that was bootstrapped again without its data.
+// preselected is zero if the suggested snapshot is of a cluster that was bootstrapped again without its data, or if
+// changes were recorded after it.
 func preselected(backups []v1alpha1.TalosEtcdBackup) operate.Snapshot {
 	s := suggested(backups)
 	for _, b := range backups {
-		if b.Name == s.Backup && listed.Of(&b).CheckSuccessor(s.Snapshot, s.Revision) != nil {
+		if b.Name == s.Backup && listed.Of(&b).CheckSuccessor(s.Snapshot, s.Revision) != nil || plan.UnnamedStateBlocker(&b, s.Snapshot) != "" {
 			return operate.Snapshot{}
 		}
 	}

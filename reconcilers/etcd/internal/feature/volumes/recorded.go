@@ -70,6 +70,13 @@ func selectNewest(backups []v1alpha1.EtcdBackup, startRevision int64) (flags []s
 	if isRecorded || base.UndoOf != "" || base.FirstPart {
 		flags = []string{toLatest}
 	}
+	// After a restore, the recorded changes lead only to the data that it has replaced. The plan still wants the snapshot named.
+	if flags == nil && slices.ContainsFunc(backups, func(b v1alpha1.EtcdBackup) bool {
+		_, isNewer := listed.Of(&b).RangeAfter(base)
+		return isNewer
+	}) {
+		flags = []string{"--snapshot", base.Name}
+	}
 	return flags, ""
 }
 
