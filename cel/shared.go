@@ -78,7 +78,8 @@ func (r *Rule) compiledShared(env *celgo.Env) ([]*gateVariable, error) {
 	if changed == len(original) {
 		return compiled, err
 	}
-	if compiled, err = r.compileNextVariable(env, compiled); err != nil || !compiled[changed].valueType.IsExactType(original[changed].valueType) {
+	if compiled, err = r.compileNextVariable(env, compiled); err != nil ||
+		!compiled[changed].valueType.IsExactType(original[changed].valueType) {
 		return compiled, err
 	}
 	for i := changed + 1; i < len(original) && r.Variables[i] == r.Shared.Variables[i]; i++ {

@@ -91,10 +91,10 @@ func healthyVoter(ordinal int) v1alpha1.EtcdMember {
 	return v1alpha1.EtcdMember{Name: podName(ordinal), ID: id, Role: v1alpha1.RoleVoter, Healthy: true}
 }
 
-func ordersEtcd(replicas int, members ...v1alpha1.EtcdMember) *v1alpha1.Etcd {
+func ordersEtcd(replicas int) *v1alpha1.Etcd {
 	return &v1alpha1.Etcd{
 		ObjectMeta: ordersMeta("orders", false), Spec: v1alpha1.EtcdSpec{Replicas: new(int32(replicas))},
-		Status: v1alpha1.EtcdStatus{ClusterID: "c1", Members: members},
+		Status: v1alpha1.EtcdStatus{ClusterID: "c1"},
 	}
 }
 
@@ -111,7 +111,8 @@ type liveThrough struct {
 }
 
 func (l liveThrough) Get(ctx context.Context, resource, namespace, name string) (map[string]any, bool, error) {
-	typed := map[string]client.Object{"etcds": &v1alpha1.Etcd{}, nodeResource: &corev1.Node{}, volumeResource: &corev1.PersistentVolume{}}[resource]
+	typed := map[string]client.Object{"etcds": &v1alpha1.Etcd{}, nodeResource: &corev1.Node{},
+		volumeResource: &corev1.PersistentVolume{}}[resource]
 	if err := l.reader.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, typed); err != nil {
 		return nil, false, client.IgnoreNotFound(err)
 	}

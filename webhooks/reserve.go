@@ -55,7 +55,8 @@ type claim struct {
 func (d disruptionReview) judgeAndReserve(ctx context.Context) (cel.Verdict, error) {
 	etcds, err := d.affectedEtcds(ctx, d.budget, d.request, d.resource)
 	if err != nil {
-		return cel.Verdict{}, refuseForNow(liveRead, "could not find the affected Etcds: %s; nothing was changed, %s", d.budget.cause(err), d.wayOut())
+		return cel.Verdict{}, refuseForNow(liveRead, "could not find the affected Etcds: %s; nothing was changed, %s",
+			d.budget.cause(err), d.wayOut())
 	}
 	for attempt := 1; ; attempt++ {
 		verdict, err := d.attempt(ctx, etcds)
@@ -168,7 +169,9 @@ func (d disruptionReview) presentObjects(ctx context.Context, r *cel.Request) (r
 	return present, err
 }
 
-func (d disruptionReview) wantedReservations(ctx context.Context, r *cel.Request) (etcd metav1.ObjectMeta, wanted []reservation.Entry, _ error) {
+func (d disruptionReview) wantedReservations(
+	ctx context.Context, r *cel.Request,
+) (etcd metav1.ObjectMeta, wanted []reservation.Entry, _ error) {
 	var disruptions []map[string]string
 	if err := d.judge.ReadShared(ctx, r, disruptionsVariable, &disruptions); err != nil || len(disruptions) == 0 {
 		return etcd, nil, err

@@ -65,7 +65,8 @@ func TestPlanWarnsOfDataFromBeforeAMismatch(t *testing.T) {
 
 func TestPlanWarnsOfDataAfterAnOverwrite(t *testing.T) {
 	status := v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{LastMismatch: *atHour(4), OverwrittenDispute: *atHour(3)}}
-	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock}); !strings.Contains(strings.Join(p.Lost, " "), "a member whose data was wrong") {
+	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock}); !strings.Contains(strings.Join(p.Lost, " "),
+		"a member whose data was wrong") {
 		t.Errorf("the plan loses %q, want a warning for the snapshot after the overwrite", p.Lost)
 	}
 }
@@ -76,7 +77,8 @@ func TestPlanOfARestoreInADispute(t *testing.T) {
 		Conditions: []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}},
 		Repair:     v1alpha1.RepairStatus{DataDisputed: true, DataGroups: []v1alpha1.DataGroup{{Members: []v1alpha1.HexID{"a0"}}, {Members: []v1alpha1.HexID{"a1"}}}},
 	}
-	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock}); !strings.Contains(p.Blocked, "trust-member=a1") || p.Order.Restore != nil {
+	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock}); !strings.Contains(p.Blocked, "trust-member=a1") ||
+		p.Order.Restore != nil {
 		t.Errorf("with a safety snapshot: %+v", p)
 	}
 	if p := planWithRecording(t, status, EtcdRequest{Snapshot: ofSixOClock, WithoutUndo: true}); p.Blocked != "" {

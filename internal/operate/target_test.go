@@ -190,7 +190,8 @@ func TestNewestSnapshotIsADefaultOnlyWithoutLaterChanges(t *testing.T) {
 		if p, text := planOf(t, status, EtcdRequest{}); (p.Blocked != "") != c.isBlocked {
 			t.Errorf("%+v: got %s", c, text)
 		}
-		if p, text := planOf(t, status, EtcdRequest{Snapshot: s.Name}); p.Blocked != "" || strings.Contains(text, "newer changes") != c.isBlocked {
+		if p, text := planOf(t, status, EtcdRequest{Snapshot: s.Name}); p.Blocked != "" || strings.Contains(text,
+			"newer changes") != c.isBlocked {
 			t.Errorf("%+v, with the snapshot's name: got %s", c, text)
 		}
 	}

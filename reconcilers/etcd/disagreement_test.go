@@ -115,7 +115,8 @@ func TestRestartBehindAReadyPodWaitsForOtherDisruptions(t *testing.T) {
 
 func TestPodThatToleratesATaintForEverIsNotReserved(t *testing.T) {
 	l := settledLife(t, 3)
-	l.taintFor(0, corev1.Toleration{Operator: corev1.TolerationOpExists}, corev1.Toleration{Key: repairTaint, TolerationSeconds: new(int64(1))})
+	l.taintFor(0, corev1.Toleration{Operator: corev1.TolerationOpExists}, corev1.Toleration{Key: repairTaint,
+		TolerationSeconds: new(int64(1))})
 	l.pass()
 	if open := l.reservations(); len(open) != 0 {
 		t.Errorf("got the reservations %v, although Kubernetes goes by the first toleration", open)

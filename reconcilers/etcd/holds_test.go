@@ -34,8 +34,9 @@ func skippedDuring(t *testing.T, holder string) (skipped []string) {
 
 func TestStepsAreHeldUnlessExempt(t *testing.T) {
 	for holder, want := range map[string][]string{
-		"nobody":                 nil,
-		"replace cluster":        {"snapshot before change", "start downgrade", "scale in", "replace deleted volumes", "repair", "replace small volumes", "a new step"},
+		"nobody": nil,
+		"replace cluster": {"snapshot before change", "start downgrade", "scale in", "replace deleted volumes", "repair",
+			"replace small volumes", "a new step"},
 		"snapshot before change": {"start downgrade", "scale in", "replace deleted volumes", "repair", "replace small volumes", "a new step"},
 		"hold hibernation":       {"replace deleted volumes", "repair", "replace small volumes", "a new step"},
 	} {

@@ -126,7 +126,8 @@ func TestStatusReadsTheReasons(t *testing.T) {
 			pod.Status.Conditions = []corev1.PodCondition{{
 				Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: corev1.PodReasonPreemptionByScheduler, Message: "to make room", LastTransitionTime: *pod.DeletionTimestamp,
 			}}
-		}, []string{"main-1 is unhealthy: pod was preempted: to make room.", "MemberDisrupted Preempted: main-1 at ", "which is quorate-etcd, to a class with a priority above 0"}, advice},
+		}, []string{"main-1 is unhealthy: pod was preempted: to make room.", "MemberDisrupted Preempted: main-1 at ",
+			"which is quorate-etcd, to a class with a priority above 0"}, advice},
 		{"not attached", func(l *life) { pending(l, "FailedAttachVolume", "Multi-Attach error") },
 			[]string{"main-1 is unhealthy: a volume cannot be attached: Multi-Attach error. Check the storage driver"}, advice},
 		{"no sandbox", func(l *life) { pending(l, "FailedCreatePodSandBox", "no IP addresses available") },

@@ -83,7 +83,8 @@ func TestReadRecordedChanges(t *testing.T) {
 		return fmt.Sprintf("Reading revision %d (%s), from snapshot %s and the changes recorded after it.\n", revision, at(minute).Format(time.RFC3339), twoOClock)
 	}
 	w.gives(0, "order 17", replayed(7, 30), "get", "hourly", "/orders/0017")
-	w.gives(1, "", replayed(7, 30)+"key /config was deleted at revision 7; to read its last value, use --revision 6\n", "get", "hourly", "/config")
+	w.gives(1, "", replayed(7, 30)+"key /config was deleted at revision 7; to read its last value, use --revision 6\n", "get", "hourly",
+		"/config")
 	w.gives(0, "b\x1b[2J\xff\n", base, "get", "hourly", "/config", "--snapshot", twoOClock)
 	w.gives(0, "From "+twoOClock+" at revision 4 to "+twoOClock+" with recorded changes at revision 7: 0 deleted, 0 changed, 0 added.\n",
 		base+replayed(7, 30), "diff", "hourly", "--revision", "4", "--prefix", "/o")

@@ -53,7 +53,8 @@ func printRules(w io.Writer, c *cel.Catalogue, output string) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "RULE\tRESOURCE\tLAYERS\tBINDS\tON\tREFUSES")
 	for _, r := range c.Rules {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, joinAs(r.AppliesTo(), ","), joinAs(r.Layers, ","), r.EffectiveBinding(), judgedOn(r), r.Doc)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, joinAs(r.AppliesTo(), ","), joinAs(r.Layers, ","), r.EffectiveBinding(),
+			judgedOn(r), r.Doc)
 	}
 	return t.Flush()
 }

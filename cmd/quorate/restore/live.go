@@ -113,7 +113,8 @@ func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.cluster, "cluster", "", "The same as the argument NAME.")
 	flags.StringVar(&o.backup, "backup", "", "Name of the backup that has the snapshot. Not needed if the cluster has only one backup.")
 	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, "+
-		"excluding safety snapshots, unless changes were recorded after it. With --time, --revision or --latest, it names the snapshot to start from.")
+		"excluding safety snapshots, unless changes were recorded after it. With --time, --revision or --latest, it names the snapshot to "+
+		"start from.")
 	flags.BoolVar(&o.override, "override", false, "Confirm that you accept the data loss shown in the plan. Requires the RBAC verb override.")
 	flags.BoolVar(&o.planOnly, "plan", false, "Print the plan and exit without changing anything.")
 	flags.BoolVar(&o.follow, "follow", false, "Show progress until the restore ends.")

@@ -29,7 +29,8 @@ func TestRestoreLiveAsks(t *testing.T) {
 		{"without the verb", "y\nprod\n", []string{"--override"}, true, cli.ExitFailed, "quorate: restoring cluster prod is refused: you do not have the RBAC verb override on talosclusters.quorate.dev prod in namespace default. Ask an administrator to grant it, for example with the ClusterRole quorate-override\n"},
 		{"no", "n\n", []string{"--override"}, false, cli.ExitFailed, question + "quorate: declined; nothing was changed\n"},
 		{"return is no", "\n", []string{"--override"}, false, cli.ExitFailed, question + "quorate: declined; nothing was changed\n"},
-		{"nobody", "", []string{"--override"}, false, cli.ExitFailed, question + "\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt, and --confirm to pass the name\n"},
+		{"nobody", "", []string{"--override"}, false, cli.ExitFailed, question +
+			"\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt, and --confirm to pass the name\n"},
 		{"another name", "y\ntest\n", []string{"--override"}, false, cli.ExitFailed, question + name + "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},
 		{"--yes does not skip the name", "", []string{"--override", "--yes"}, false, cli.ExitFailed, name + "\nquorate: no answer on standard input; nothing was changed. Use --confirm to pass the name\n"},
 		{"--confirm with another name", "", []string{"--override", "--yes", "--confirm", "test"}, false, cli.ExitFailed, "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},

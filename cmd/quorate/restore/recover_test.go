@@ -52,7 +52,8 @@ func TestRestoreRecoverAsks(t *testing.T) {
 		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to resume: the object store has no restore marker. To start a restore, specify --recover-quorum, --latest, another target, --snapshot or --file, and the Talos API address of each control plane node with --node-endpoint\n"},
 		{"", append(slices.Clone(whole[:4]), l.folder+"s"), cli.ExitUsage, "quorate: " + l.folder + "s is not a directory. Set --store to the directory that contains the backups, to s3://bucket/prefix or to azure://container/prefix\n"},
 		{"n\n", whole, cli.ExitFailed, ask + "quorate: declined; nothing was changed\n"},
-		{"", whole, cli.ExitFailed, ask + "\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt, and --confirm to pass the name\n"},
+		{"", whole, cli.ExitFailed, ask + "\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt, and " +
+			"--confirm to pass the name\n"},
 		{"y\ntest\n", whole, cli.ExitFailed, ask + name + "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},
 		{"", append(slices.Clone(whole), "--yes"), cli.ExitFailed, name + "\nquorate: no answer on standard input; nothing was changed. Use --confirm to pass the name\n"},
 	} {

@@ -17,7 +17,8 @@ var errLockedOut = errors.New("the snapshot has authentication enabled; set spec
 
 // ErrDisablesAuthentication refuses a snapshot that would open a cluster to anonymous clients.
 var ErrDisablesAuthentication = errors.New("the restore would disable authentication, which the cluster requires and the snapshot does not. " +
-	"Restore a later state, set spec.etcd.auth, or accept that with --allow-disabling-authentication (spec.restore.allowDisablingAuthentication)")
+	"Restore a later state, set spec.etcd.auth, or accept that with --allow-disabling-authentication " +
+	"(spec.restore.allowDisablingAuthentication)")
 
 // Access is how the controller and the agents will connect to the restored cluster.
 type Access struct {

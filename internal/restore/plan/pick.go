@@ -191,7 +191,8 @@ func UnnamedStateBlocker(b v1alpha1.Backup, newestSnapshot v1alpha1.Snapshot) st
 	for _, earlier := range b.BackupStatus().EarlierEtcds {
 		if string(earlier.Snapshot) == newestSnapshot.Name && earlier.Revision > max(newestSnapshot.Revision, 1) {
 			return fmt.Sprintf("Backup %s has recorded changes of an earlier Etcd after the newest snapshot, so choose the state to restore: "+
-				"--snapshot %[2]s --revision %[3]d for all of them, or --snapshot %[2]s for none of them.", b.GetName(), earlier.Snapshot, earlier.Revision)
+				"--snapshot %[2]s --revision %[3]d for all of them, or --snapshot %[2]s for none of them.", b.GetName(), earlier.Snapshot,
+				earlier.Revision)
 		}
 	}
 	newest, isNewer := listed.Of(b).RangeAfter(newestSnapshot)

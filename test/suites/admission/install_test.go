@@ -185,7 +185,8 @@ func TestChart(t *testing.T) {
 		t.Error("a match condition has the user name of another namespace")
 	}
 	helm(t, c, "uninstall", "quorate", "--namespace="+ns)
-	left := strings.Fields(administer(t, c, "get", "crd,priorityclass,validatingadmissionpolicy,validatingadmissionpolicybinding", "-o", "name"))
+	left := strings.Fields(administer(t, c, "get", "crd,priorityclass,validatingadmissionpolicy,validatingadmissionpolicybinding", "-o",
+		"name"))
 	wanted := []string{"validatingadmissionpolicy.admissionregistration.k8s.io/quorate-protection", "validatingadmissionpolicybinding.admissionregistration.k8s.io/quorate-protection"}
 	wanted = append(wanted, "priorityclass.scheduling.k8s.io/quorate-etcd")
 	crds, err := manifests.LoadCRDs()
@@ -263,7 +264,8 @@ func TestChartValues(t *testing.T) {
 		all := renderChart(t, "componentProtection="+mode)
 		webhooks := all["ValidatingWebhookConfiguration quorate-gate"]
 		got := fmt.Sprintf("%d webhooks, %d that warn, policies: %t", strings.Count(webhooks, "clientConfig:"),
-			min(strings.Count(webhooks, "path: /gate/warn"), strings.Count(webhooks, "failurePolicy: Ignore")), all["ValidatingAdmissionPolicy quorate-pods-for-users"] != "")
+			min(strings.Count(webhooks, "path: /gate/warn"), strings.Count(webhooks, "failurePolicy: Ignore")),
+			all["ValidatingAdmissionPolicy quorate-pods-for-users"] != "")
 		if got != want {
 			t.Errorf("componentProtection=%s gives %s, want %s", mode, got, want)
 		}

@@ -60,11 +60,13 @@ var breakages = []breakage{
 		var killed atomic.Bool
 		shared.Nodes.ExhaustMemory(p.ns, func(_ *corev1.Pod, c corev1.Container) bool { return c.Name == "etcd" && !killed.Swap(true) })
 		return func() { p.told("MemberDisrupted: main-0 at ") }
-	}, words: []string{"Ready=True", "MemberDisrupted=True OutOfMemory", "no memory limit", "spec.pod.resources.requests.memory, which is 256Mi"}},
+	}, words: []string{"Ready=True", "MemberDisrupted=True OutOfMemory", "no memory limit",
+		"spec.pod.resources.requests.memory, which is 256Mi"}},
 
 	{name: "evicted", cause: func(p *plant) func() {
 		return p.displace("Evicted", "The node was low on resource: memory. ")
-	}, words: []string{"MemberDisrupted=True Evicted", "evicted by its kubelet: The node was low on resource: memory.", "requests.memory, which is 256Mi"}},
+	}, words: []string{"MemberDisrupted=True Evicted", "evicted by its kubelet: The node was low on resource: memory.",
+		"requests.memory, which is 256Mi"}},
 
 	{name: "preempted", cause: func(p *plant) func() {
 		return p.displace("Preempted", "Preempted by pod 1234 on node node-1")

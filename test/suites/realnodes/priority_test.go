@@ -110,7 +110,8 @@ spec:
 func fill(t *testing.T, member corev1.Pod, class string, bytes int64) {
 	t.Helper()
 	name := "filler-" + member.Name
-	kubectlInput(t, fmt.Sprintf(filler, name, member.Spec.NodeName, class, "registry.k8s.io/pause:3.10.1", resource.NewQuantity(bytes, resource.BinarySI)),
+	kubectlInput(t, fmt.Sprintf(filler, name, member.Spec.NodeName, class, "registry.k8s.io/pause:3.10.1", resource.NewQuantity(bytes,
+		resource.BinarySI)),
 		"-n", member.Namespace, "apply", "-f", "-")
 	t.Cleanup(func() { kubectlLater(t, "-n", member.Namespace, "delete", "daemonset", name, "--cascade=foreground") })
 }

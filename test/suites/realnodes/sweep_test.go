@@ -163,7 +163,8 @@ func takeMemberDown(t *testing.T, e realnode.Etcd) (others []apiObject, bringBac
 func checkTableIsComplete(t *testing.T, rows []sweepRow, objects []apiObject) {
 	isCovered := map[string]bool{}
 	for _, row := range rows {
-		if verdicts := slices.DeleteFunc([]string{row.Refused, row.Harmless, row.Accepted}, func(v string) bool { return v == "" }); len(verdicts) != 1 {
+		if verdicts := slices.DeleteFunc([]string{row.Refused, row.Harmless, row.Accepted},
+			func(v string) bool { return v == "" }); len(verdicts) != 1 {
 			t.Errorf("the row %q has %d verdicts", row, len(verdicts))
 		}
 		targets := row.targets(objects)
@@ -281,7 +282,8 @@ func (s sweepTarget) sendOnce(ctx context.Context, verb string, request map[stri
 		return err
 	}
 	// Only a Scale differs from its object, and not every other subresource can be read.
-	now, err := c.Get(ctx, name, metav1.GetOptions{}, slices.DeleteFunc(slices.Clone(subresources), func(s string) bool { return s != "scale" })...)
+	now, err := c.Get(ctx, name, metav1.GetOptions{}, slices.DeleteFunc(slices.Clone(subresources),
+		func(s string) bool { return s != "scale" })...)
 	if err != nil {
 		return err
 	}

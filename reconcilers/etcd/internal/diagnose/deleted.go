@@ -110,8 +110,9 @@ func recreationStep(s *state.Observed, ordinal int) v1alpha1.ProblemStep {
 func GoneVolume(s *state.Observed, ordinal int, volume string) v1alpha1.Problem {
 	return v1alpha1.Problem{
 		Cause: fmt.Sprintf("PersistentVolume %s is gone, and the data of %s on its storage may still be needed.", volume, s.Names.Pod(ordinal)),
-		Steps: do(fmt.Sprintf("If the storage still exists, create PersistentVolume %s for it again, with spec.claimRef {namespace: %s, name: %s}. "+
-			"Quorate then gives it back to the member", volume, s.Etcd.Namespace, s.Names.PVC(ordinal))),
+		Steps: do(fmt.Sprintf("If the storage still exists, create PersistentVolume %s for it again, "+
+			"with spec.claimRef {namespace: %s, name: %s}. Quorate then gives it back to the member",
+			volume, s.Etcd.Namespace, s.Names.PVC(ordinal))),
 	}
 }
 

@@ -38,7 +38,7 @@ func LastDisruption(s *state.Observed) (last Disruption) {
 		if pod == nil {
 			continue
 		}
-		found := []Disruption{displacement(s, pod, s.PodEvents[pod.Name].Disruption), displacement(s, pod, ownDisplacement(pod))}
+		found := []Disruption{displacement(pod, s.PodEvents[pod.Name].Disruption), displacement(pod, ownDisplacement(pod))}
 		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 			if exit := lastExit(c); exit.Reason == reasonOOMKilled {
 				found = append(found, Disruption{outOfMemory(s, pod, c), pod.Name, v1alpha1.ReasonOutOfMemory, exit.FinishedAt.Time})
@@ -68,7 +68,7 @@ func ownDisplacement(pod *corev1.Pod) (e state.Event) {
 }
 
 // displacement is zero unless the event is an eviction by the kubelet or a preemption.
-func displacement(s *state.Observed, pod *corev1.Pod, e state.Event) Disruption {
+func displacement(pod *corev1.Pod, e state.Event) Disruption {
 	note := afterColon(strings.TrimRight(e.Note, ". "))
 	class := "spec.pod.priorityClassName, which is " + cmp.Or(pod.Spec.PriorityClassName, "not set")
 	switch e.Reason {

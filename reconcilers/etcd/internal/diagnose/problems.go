@@ -24,7 +24,7 @@ type Finding struct {
 
 // PodProblem returns the first problem of a pod.
 func PodProblem(s *state.Observed, pod *corev1.Pod) Finding {
-	if d := displacement(s, pod, ownDisplacement(pod)); d.Reason != "" {
+	if d := displacement(pod, ownDisplacement(pod)); d.Reason != "" {
 		return d.Finding
 	}
 	if !pod.DeletionTimestamp.IsZero() {
@@ -135,7 +135,9 @@ func memberProblem(s *state.Observed, pod *corev1.Pod) Finding {
 	if !pod.DeletionTimestamp.IsZero() || pod.Status.Phase == corev1.PodFailed {
 		return PodProblem(s, pod)
 	}
-	for _, f := range []Finding{deletedVolumeProblem(s, pod), memoryProblem(s, pod), startObstacle(s, pod), unboundProblem(s, pod), agentWait(s, pod)} {
+	for _, f := range []Finding{
+		deletedVolumeProblem(s, pod), memoryProblem(s, pod), startObstacle(s, pod), unboundProblem(s, pod), agentWait(s, pod),
+	} {
 		if f.Text != "" {
 			return f
 		}

@@ -29,7 +29,9 @@ const PriorityClass = "quorate-etcd"
 // DefaultsAnnotation lists the defaults of a pod template, because the spec may set the same values.
 const DefaultsAnnotation = "quorate.dev/defaults"
 
-var defaultRequests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("256Mi")}
+var defaultRequests = corev1.ResourceList{
+	corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("256Mi"),
+}
 
 // ApplicableDefaults returns the defaults that the spec leaves room for, the more important one first.
 func ApplicableDefaults(n Names) (out []Default) {

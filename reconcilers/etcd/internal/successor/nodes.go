@@ -132,12 +132,13 @@ func CanMount(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 // IsTiedToNode is false for a network volume, which outlives the nodes of its zone. Drivers of local
 // volumes have their own labels, such as topology.topolvm.io/node and openebs.io/nodename.
 func IsTiedToNode(volume *corev1.PersistentVolume) bool {
-	affinity := volume.Spec.NodeAffinity
-	return affinity != nil && affinity.Required != nil && slices.ContainsFunc(affinity.Required.NodeSelectorTerms, func(term corev1.NodeSelectorTerm) bool {
+	namesNode := func(term corev1.NodeSelectorTerm) bool {
 		return len(term.MatchFields) > 0 || slices.ContainsFunc(term.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool {
 			return slices.Contains([]string{"hostname", "node", "nodename", "nodeid"}, strings.ToLower(path.Base(e.Key)))
 		})
-	})
+	}
+	affinity := volume.Spec.NodeAffinity
+	return affinity != nil && affinity.Required != nil && slices.ContainsFunc(affinity.Required.NodeSelectorTerms, namesNode)
 }
 
 // isNodeReady reports whether a node's condition Ready is True.

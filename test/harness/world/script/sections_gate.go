@@ -15,7 +15,8 @@ var status = Section{
 	Steps: []Step{
 		{
 			Name: "an administrator writes the status", Before: []Action{mainLeaving}, As: Admin, Command: pretend,
-			Want: refused("status-is-ours", "only the controller can write it", "Change the spec instead, and the controller will update the status"),
+			Want: refused("status-is-ours", "only the controller can write it",
+				"Change the spec instead, and the controller will update the status"),
 		},
 		{Name: "the controller writes the status", As: Controller, Command: pretend, Want: allowed("patched")},
 		{Name: "the controller writes the object", As: Controller, Command: "kubectl annotate etcd/main example.com/seen=yes", Want: allowed("annotated")},

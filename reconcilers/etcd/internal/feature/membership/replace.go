@@ -147,7 +147,7 @@ func (r *Reconciler) HoldHibernation(ctx context.Context) error {
 	if s.HasFormed() && s.VolumesErr != nil {
 		r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation is blocked until Quorate can check that no PersistentVolume was deleted: "+
 			conditions.Sentence(s.VolumesErr))
-		return nil
+		return nil //nolint:nilerr // The status has the error, and the steps that a hold exempts must still run.
 	}
 	err := r.Observe.RefreshPods(ctx)
 	if err == nil && slices.ContainsFunc(s.VotersLosingVolumes(), s.HoldsNeededData) {

@@ -141,6 +141,7 @@ func omissionMessage(d render.Default, cause error) string {
 	if d == render.DefaultPriority {
 		what, remedy = "priority", "set spec.pod.priorityClassName to "+render.PriorityClass+" or to another class"
 	}
-	return fmt.Sprintf("The members do not get the default %s, so other pods can displace them more easily. The cause was: %s Once that is fixed, %s.",
+	return fmt.Sprintf("The members do not get the default %s, so other pods can displace them more easily. "+
+		"The cause was: %s Once that is fixed, %s.",
 		what, diagnose.WithPeriod(conditions.Cut(conditions.OneLine(cause), maxCause)), remedy)
 }
