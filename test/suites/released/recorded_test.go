@@ -61,8 +61,6 @@ var (
 // derivedState is the index in live.json of the state that the derived snapshot has.
 const derivedState = 3
 
-var ctx = context.Background()
-
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
