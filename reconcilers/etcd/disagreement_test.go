@@ -103,6 +103,7 @@ func TestPodStaysReservedWhileItsTolerationRunsOut(t *testing.T) {
 func TestRestartBehindAReadyPodWaitsForOtherDisruptions(t *testing.T) {
 	l := settledLife(t, 3)
 	l.taintFor(2, corev1.Toleration{Key: repairTaint, TolerationSeconds: new(int64(3600))})
+	l.addNode("free", corev1.ConditionTrue) // Otherwise the restart waits for a node.
 	l.pass()
 	l.reportDown(1)
 	down := l.pod(1).UID
