@@ -2,6 +2,8 @@ package parity
 
 import (
 	"maps"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,12 +67,26 @@ func wantProtectionLifted(t *testing.T, c *cel.Catalogue, engine *cel.Engine, r 
 	if asked(&r) {
 		t.Fatalf("the webhook is asked about a change of spec.deletionProtection in %v", r.OldObject)
 	}
-	for _, f := range engine.Judge(t.Context(), &r).Findings {
-		// The CRD refuses an Etcd that was invalid before, also without the webhook.
-		if rule, ok := c.Rule(f.Rule); !ok || !rule.In(cel.LayerCRD) {
-			t.Fatalf("a change of spec.deletionProtection is let by, though the webhook says %v", f)
-		}
+	if findings := engine.Judge(t.Context(), &r).Findings; !areAllOfTheCRD(c, findings) {
+		t.Fatalf("a change of spec.deletionProtection is let by, though the webhook says %v", findings)
 	}
+}
+
+// areAllOfTheCRD reports whether the CRD refuses the same without the webhook, as it does for an Etcd that was invalid before.
+func areAllOfTheCRD(c *cel.Catalogue, findings []cel.Finding) bool {
+	return !slices.ContainsFunc(findings, func(f cel.Finding) bool {
+		rule, ok := c.Rule(f.Rule)
+		return !ok || !rule.In(cel.LayerCRD)
+	})
+}
+
+func changesOnlyProtection(r *cel.Request) bool {
+	before, _, _ := unstructured.NestedMap(r.OldObject, "spec")
+	after, _, _ := unstructured.NestedMap(r.Object, "spec")
+	isChanged := before["deletionProtection"] != after["deletionProtection"]
+	delete(before, "deletionProtection")
+	delete(after, "deletionProtection")
+	return r.Operation == cel.Update && isChanged && reflect.DeepEqual(before, after)
 }
 
 // The API server asks the webhook about every request that it would refuse, and not about a
@@ -112,7 +128,7 @@ func TestConditionLetsNoRefusalBy(t *testing.T) {
 		for _, r := range requests {
 			all++
 			v := engine.Judge(t.Context(), r)
-			if v.Outcome == cel.Allow {
+			if v.Outcome == cel.Allow || changesOnlyProtection(r) && areAllOfTheCRD(c, v.Findings) {
 				continue
 			}
 			refused++

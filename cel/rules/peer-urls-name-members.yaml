@@ -3,7 +3,7 @@ doc: Each memberName in additionalAdvertisePeerURLs must be the name of a pod of
 resource: etcds
 operations: [CREATE, UPDATE]
 expression: |
-  oldSelf != null && self.spec == oldSelf.spec
+  oldSelf != null && self.spec.?etcd.?additionalAdvertisePeerURLs == oldSelf.spec.?etcd.?additionalAdvertisePeerURLs
   || self.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, m.memberName.matches('^' + request.name + '-[0-8]$'))
 message: >-
   This memberName is refused: the Etcd has no such member. Use the name of the pod, such as orders-0 for the Etcd orders. (peer-urls-name-members)

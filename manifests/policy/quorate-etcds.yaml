@@ -295,7 +295,7 @@ spec:
     reason: Invalid
   - expression: |-
       request.?subResource.orValue('') != '' || (
-      oldObject != null && object.spec == oldObject.spec
+      oldObject != null && object.spec.?etcd.?additionalAdvertisePeerURLs == oldObject.spec.?etcd.?additionalAdvertisePeerURLs
       || object.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, m.memberName.matches('^' + request.name + '-[0-8]$'))
       )
     message: 'This memberName is refused: the Etcd has no such member. Use the name
