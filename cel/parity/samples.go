@@ -57,9 +57,9 @@ func samplesOf(s *schema.Structural) []any {
 var hints = map[string][]any{
 	"status.conditions[*].type":   {"ScaleOperationInProgress", "ScaleOperationInProgress", "BootstrappedWithExistingCluster", "Stalled", "Removal", "Ready", "ClusterShared"},
 	"status.conditions[*].status": {"True", "True", "True", "False", "Unknown"},
-	"status.conditions[*].reason": {"ScalingIn", "ScalingOut", "BootstrapMembersRemoval", "NoScaleOperation", "Joining"},
+	"status.conditions[*].reason": {"ScalingIn", "ScalingIn", "ScalingOut", "BootstrapMembersRemoval", "NoScaleOperation", "Joining"},
 
-	"spec.replicas":              {int64(0), int64(1), int64(2), int64(3), int64(5), int64(9)},
+	"spec.replicas":              {int64(0), int64(1), int64(1), int64(2), int64(3), int64(5), int64(9)},
 	"status.hibernatedReplicas":  {int64(1), int64(3), int64(5)},
 	"status.scaleOperation.type": {"ScalingOut", "ScalingOut", "ScalingIn", "BootstrapMembersRemoval"},
 	"status.scaleOperation.from": {int64(1), int64(3)},
