@@ -68,7 +68,7 @@ func Policies(c *Catalogue, controller string) ([]*admissionregistrationv1.Valid
 func render(drafts map[string]*draft, controller string) (policies []*admissionregistrationv1.ValidatingAdmissionPolicy, bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding) {
 	for _, name := range slices.Sorted(maps.Keys(drafts)) {
 		policies = append(policies, drafts[name].render(controller))
-		bindings = append(bindings, binding(name))
+		bindings = append(bindings, drafts[name].binding())
 	}
 	return policies, bindings
 }
@@ -116,8 +116,7 @@ func (d *draft) match() *admissionregistrationv1.MatchResources {
 		operations = append(operations, admissionregistrationv1.OperationType(op))
 	}
 	return &admissionregistrationv1.MatchResources{
-		MatchPolicy:    ptr.To(admissionregistrationv1.Equivalent),
-		ObjectSelector: d.limits.objectSelector(),
+		MatchPolicy: ptr.To(admissionregistrationv1.Equivalent),
 		ResourceRules: []admissionregistrationv1.NamedRuleWithOperations{{
 			RuleWithOperations: admissionregistrationv1.RuleWithOperations{Operations: operations, Rule: rule},
 		}},
@@ -156,15 +155,21 @@ func (d *draft) variables() []admissionregistrationv1.Variable {
 	return out
 }
 
-func binding(policy string) *admissionregistrationv1.ValidatingAdmissionPolicyBinding {
-	return &admissionregistrationv1.ValidatingAdmissionPolicyBinding{
+// binding has the object selector. The API server parses a policy's selector for every request in the cluster, but a binding's
+// only for the policy's resources.
+func (d *draft) binding() *admissionregistrationv1.ValidatingAdmissionPolicyBinding {
+	b := &admissionregistrationv1.ValidatingAdmissionPolicyBinding{
 		TypeMeta:   typeMeta("ValidatingAdmissionPolicyBinding"),
-		ObjectMeta: metav1.ObjectMeta{Name: policy},
+		ObjectMeta: metav1.ObjectMeta{Name: d.name},
 		Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{
-			PolicyName:        policy,
+			PolicyName:        d.name,
 			ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny},
 		},
 	}
+	if selector := d.limits.objectSelector(); selector != nil {
+		b.Spec.MatchResources = &admissionregistrationv1.MatchResources{ObjectSelector: selector}
+	}
+	return b
 }
 
 func typeMeta(kind string) metav1.TypeMeta {

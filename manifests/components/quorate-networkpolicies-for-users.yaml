@@ -17,13 +17,6 @@ spec:
     name: not-the-controller
   matchConstraints:
     matchPolicy: Equivalent
-    objectSelector:
-      matchExpressions:
-      - key: app.kubernetes.io/instance
-        operator: Exists
-      matchLabels:
-        app.kubernetes.io/managed-by: quorate
-        app.kubernetes.io/name: etcd
     resourceRules:
     - apiGroups:
       - networking.k8s.io
@@ -61,6 +54,14 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: quorate-networkpolicies-for-users
 spec:
+  matchResources:
+    objectSelector:
+      matchExpressions:
+      - key: app.kubernetes.io/instance
+        operator: Exists
+      matchLabels:
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
   policyName: quorate-networkpolicies-for-users
   validationActions:
   - Deny

@@ -17,13 +17,6 @@ spec:
     name: not-the-controller
   matchConstraints:
     matchPolicy: Equivalent
-    objectSelector:
-      matchExpressions:
-      - key: app.kubernetes.io/instance
-        operator: Exists
-      matchLabels:
-        app.kubernetes.io/managed-by: quorate
-        app.kubernetes.io/name: etcd
     resourceRules:
     - apiGroups:
       - ""
@@ -64,6 +57,14 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: quorate-persistentvolumeclaims-for-users
 spec:
+  matchResources:
+    objectSelector:
+      matchExpressions:
+      - key: app.kubernetes.io/instance
+        operator: Exists
+      matchLabels:
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
   policyName: quorate-persistentvolumeclaims-for-users
   validationActions:
   - Deny

@@ -19,10 +19,6 @@ spec:
     name: not-the-controller
   matchConstraints:
     matchPolicy: Equivalent
-    objectSelector:
-      matchExpressions:
-      - key: quorate.dev/member-of
-        operator: Exists
     resourceRules:
     - apiGroups:
       - ""
@@ -55,6 +51,11 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: quorate-persistentvolumes-for-users
 spec:
+  matchResources:
+    objectSelector:
+      matchExpressions:
+      - key: quorate.dev/member-of
+        operator: Exists
   policyName: quorate-persistentvolumes-for-users
   validationActions:
   - Deny

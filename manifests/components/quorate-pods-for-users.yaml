@@ -17,13 +17,6 @@ spec:
     name: not-the-controller
   matchConstraints:
     matchPolicy: Equivalent
-    objectSelector:
-      matchExpressions:
-      - key: app.kubernetes.io/instance
-        operator: Exists
-      matchLabels:
-        app.kubernetes.io/managed-by: quorate
-        app.kubernetes.io/name: etcd
     resourceRules:
     - apiGroups:
       - ""
@@ -78,6 +71,14 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: quorate-pods-for-users
 spec:
+  matchResources:
+    objectSelector:
+      matchExpressions:
+      - key: app.kubernetes.io/instance
+        operator: Exists
+      matchLabels:
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
   policyName: quorate-pods-for-users
   validationActions:
   - Deny

@@ -17,13 +17,6 @@ spec:
     name: not-the-controller
   matchConstraints:
     matchPolicy: Equivalent
-    objectSelector:
-      matchExpressions:
-      - key: app.kubernetes.io/instance
-        operator: Exists
-      matchLabels:
-        app.kubernetes.io/managed-by: quorate
-        app.kubernetes.io/name: etcd
     resourceRules:
     - apiGroups:
       - apps
@@ -91,6 +84,14 @@ kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: quorate-statefulsets-for-users
 spec:
+  matchResources:
+    objectSelector:
+      matchExpressions:
+      - key: app.kubernetes.io/instance
+        operator: Exists
+      matchLabels:
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
   policyName: quorate-statefulsets-for-users
   validationActions:
   - Deny

@@ -200,3 +200,14 @@ spec:
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestBindingWithDefaultsIsNoDrift(t *testing.T) {
+	type binding = admissionregistrationv1.ValidatingAdmissionPolicyBinding
+	want := decode[binding](t, "spec: {matchResources: {objectSelector: {matchLabels: {app: etcd}}}}")
+	for selector, findings := range map[string]int{"{matchLabels: {app: etcd}}": 0, "{matchLabels: {app: web}}": 1} {
+		live := decode[binding](t, "spec: {matchResources: {matchPolicy: Equivalent, namespaceSelector: {}, objectSelector: "+selector+"}}")
+		if got := judgeBindings([]*binding{want}, []binding{*live}); len(got) != findings {
+			t.Errorf("with the selector %s: got %+v, want %d findings", selector, got, findings)
+		}
+	}
+}

@@ -63,7 +63,7 @@ func judgeBindings(wanted []*admissionregistrationv1.ValidatingAdmissionPolicyBi
 				fmt.Sprintf("policy binding %s is missing, so policy %s is not enforced", want.Name, want.Spec.PolicyName), updatePolicies})
 			continue
 		}
-		if parts := partsThatDiffer(want.Spec, live[i].Spec); len(parts) > 0 {
+		if parts := partsThatDiffer(bindingWithDefaults(want), bindingWithDefaults(&live[i])); len(parts) > 0 {
 			findings = append(findings, Finding{Failed, fmt.Sprintf("policy binding %s differs from this version's in %s", want.Name, list(parts)), updatePolicies})
 		}
 	}
@@ -108,15 +108,28 @@ func withoutRules(p *admissionregistrationv1.ValidatingAdmissionPolicy) admissio
 func withDefaults(p *admissionregistrationv1.ValidatingAdmissionPolicy) admissionregistrationv1.ValidatingAdmissionPolicySpec {
 	spec := *p.Spec.DeepCopy()
 	spec.FailurePolicy = orStandard(spec.FailurePolicy, admissionregistrationv1.Fail)
-	if m := spec.MatchConstraints; m != nil {
-		m.MatchPolicy = orStandard(m.MatchPolicy, admissionregistrationv1.Equivalent)
-		m.NamespaceSelector = orStandard(m.NamespaceSelector, metav1.LabelSelector{})
-		m.ObjectSelector = orStandard(m.ObjectSelector, metav1.LabelSelector{})
-		for i := range m.ResourceRules {
-			m.ResourceRules[i].Scope = orStandard(m.ResourceRules[i].Scope, admissionregistrationv1.AllScopes)
-		}
-	}
+	setMatchDefaults(spec.MatchConstraints)
 	return spec
+}
+
+func bindingWithDefaults(
+	b *admissionregistrationv1.ValidatingAdmissionPolicyBinding,
+) admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec {
+	spec := *b.Spec.DeepCopy()
+	setMatchDefaults(spec.MatchResources)
+	return spec
+}
+
+func setMatchDefaults(m *admissionregistrationv1.MatchResources) {
+	if m == nil {
+		return
+	}
+	m.MatchPolicy = orStandard(m.MatchPolicy, admissionregistrationv1.Equivalent)
+	m.NamespaceSelector = orStandard(m.NamespaceSelector, metav1.LabelSelector{})
+	m.ObjectSelector = orStandard(m.ObjectSelector, metav1.LabelSelector{})
+	for i := range m.ResourceRules {
+		m.ResourceRules[i].Scope = orStandard(m.ResourceRules[i].Scope, admissionregistrationv1.AllScopes)
+	}
 }
 
 func orStandard[T any](value *T, standard T) *T {
@@ -168,7 +181,8 @@ func checkShippedPolicy(ctx context.Context, c Config, load policyLoader, preven
 	if problem != nil {
 		return []Finding{*problem}
 	}
-	parts := append(partsThatDiffer(withDefaults(policy), withDefaults(live)), partsThatDiffer(binding.Spec, bound.Spec)...)
+	parts := append(partsThatDiffer(withDefaults(policy), withDefaults(live)),
+		partsThatDiffer(bindingWithDefaults(binding), bindingWithDefaults(bound))...)
 	if len(parts) > 0 {
 		return []Finding{{Failed, fmt.Sprintf("policy %s or its binding differs from this version's in %s", name, list(parts)), remedy}}
 	}
