@@ -16,7 +16,7 @@ const ErasedText = "Every control plane node reboots and its EPHEMERAL partition
 type ApplicationData struct {
 	Machine string `json:"machine"`
 	Path    string `json:"path"`
-	// Owner is the PersistentVolume or the storage system.
+	// Owner is the PersistentVolume, the workload or the storage system.
 	Owner string `json:"owner"`
 }
 

@@ -63,7 +63,7 @@ func (n diskNode) Entries(_ context.Context, dir string, _ int) (names []string,
 	return slices.Compact(names), nil
 }
 
-// editedWorker adds an etcd version and a PersistentVolume to each snapshot.
+// editedWorker adds an etcd version, a PersistentVolume and a pod to each snapshot.
 type editedWorker struct {
 	snapshot.Worker
 	volume []byte
@@ -75,9 +75,18 @@ func (w *editedWorker) Inspect(ctx context.Context, path string) (snapshot.Inspe
 	return found, err
 }
 
-func (w *editedWorker) Records(context.Context, string, snapshot.Query) iter.Seq2[snapshot.Record, error] {
+const podWithHostPath = `{"metadata": {"namespace": "shop", "name": "cache"}, "spec": {
+	"volumes": [{"name": "data", "hostPath": {"path": "/var/lib/cache"}}], "containers": [{"volumeMounts": [{"name": "data"}]}]}}`
+
+func (w *editedWorker) Records(_ context.Context, _ string, q snapshot.Query) iter.Seq2[snapshot.Record, error] {
 	return func(yield func(snapshot.Record, error) bool) {
-		yield(snapshot.Record{Key: []byte("/registry/persistentvolumes/db"), Value: w.volume}, nil)
+		for key, value := range map[string][]byte{
+			"/registry/persistentvolumes/db": w.volume, "/registry/pods/shop/cache": []byte(podWithHostPath),
+		} {
+			if strings.HasPrefix(key, q.Prefix) && !yield(snapshot.Record{Key: []byte(key), Value: value}, nil) {
+				return
+			}
+		}
 	}
 }
 
@@ -101,6 +110,7 @@ func TestApplicationDataBlocksUntilItsLossIsAccepted(t *testing.T) {
 		"/opt/local-path-provisioner/pvc-1/f":         "/opt/local-path-provisioner (local-path volumes)",
 		"/var/mnt/directory/f":                        "/var/mnt/directory (a directory that is not on its own partition)",
 		"/var/volumes/db/f":                           "/var/volumes/db (PVC shop/db)",
+		"/var/lib/cache/f":                            "/var/lib/cache (hostPath of pod shop/cache)",
 	} {
 		r, _ := worldWithDisk(t, file)
 		want = "On node-" + lastNode + ": " + want + "."

@@ -150,7 +150,7 @@ func (f *Facts) Unchecked() []Failure {
 func (f *Facts) dataDoubts() (doubts []string) {
 	if err := f.volumes.currentErr; err != nil {
 		doubts = append(doubts,
-			fmt.Sprintf("The data of PersistentVolumes that are newer than the snapshot may be erased without being listed: %v.", err))
+			fmt.Sprintf("The data of volumes that are newer than the snapshot may be erased without being listed: %v.", err))
 	}
 	if !f.AllowApplicationDataLoss { // A node that has not responded yet is checked before the restore begins.
 		return doubts

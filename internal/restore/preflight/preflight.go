@@ -139,7 +139,7 @@ func Gather(ctx context.Context, s Sources, r Request) *Facts {
 
 // newFacts returns the facts that follow from the request alone.
 func newFacts(r Request) *Facts {
-	f := &Facts{Request: r, Nodes: nodesOf(r)}
+	f := &Facts{Request: r, Nodes: nodesOf(r), volumes: localVolumes{isListed: map[string]bool{}}}
 	p := &f.prospect
 	p.Snapshot, p.Quorate, p.AllowUnproved, p.AllowUnconditional = r.Snapshot, r.Version, r.AllowUnsigned, r.AllowUnconditional
 	p.AllowApplicationDataLoss = r.AllowApplicationDataLoss

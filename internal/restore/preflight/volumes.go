@@ -8,56 +8,55 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"path"
 	"slices"
+	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
-// volumesPrefix is where Talos' API servers keep the PersistentVolumes. They are read from etcd or a snapshot, because
-// the Kubernetes API may be down or belong to another cluster.
-const volumesPrefix = "/registry/persistentvolumes/"
-
-// maxVolumes bounds the memory for a cluster that somebody else controls.
-const maxVolumes = 50_000
-
-// localVolumes are the PersistentVolumes that are directories of a node.
-type localVolumes struct {
-	places []restoring.Place
-	// err says why some may be missing, and currentErr why only those of the snapshot are known.
-	err, currentErr error
+// volumeKinds are the objects that can name a directory of a node, with the prefixes under which Talos' API servers keep them. They are
+// read from etcd or a snapshot, because the Kubernetes API may be down or belong to another cluster. A workload may have no pod just now.
+var volumeKinds = []volumeKind{
+	kindOf("PersistentVolume", placesOfVolume),
+	kindOf("Deployment", func(d *appsv1.Deployment) []restoring.Place { return hostPaths("Deployment", d, &d.Spec.Template.Spec) }),
+	kindOf("StatefulSet", func(s *appsv1.StatefulSet) []restoring.Place {
+		return hostPaths("StatefulSet", s, &s.Spec.Template.Spec)
+	}),
+	kindOf("CronJob", func(c *batchv1.CronJob) []restoring.Place {
+		return hostPaths("CronJob", c, &c.Spec.JobTemplate.Spec.Template.Spec)
+	}),
+	kindOf("Pod", func(p *corev1.Pod) []restoring.Place { return hostPaths("pod", p, &p.Spec) }),
 }
 
-func (v *localVolumes) add(key string, value []byte) {
-	var pv corev1.PersistentVolume
-	if err := decodeVolume(value, &pv); err != nil {
-		v.err = cmp.Or(v.err, fmt.Errorf("PersistentVolume %.253s cannot be read, possibly because it is encrypted at rest", path.Base(key)))
-		return
-	}
-	place := restoring.Place{Owner: "PersistentVolume " + pv.Name}
-	if claim := pv.Spec.ClaimRef; claim != nil {
-		place.Owner = "PVC " + claim.Namespace + "/" + claim.Name
-	}
-	switch {
-	case pv.Spec.Local != nil:
-		place.Path = pv.Spec.Local.Path
-	case pv.Spec.HostPath != nil:
-		place.Path = pv.Spec.HostPath.Path
-	default:
-		return
-	}
-	if len(v.places) == maxVolumes || len(place.Path)+len(place.Owner) > 1024 {
-		v.err = cmp.Or(v.err, fmt.Errorf("there are more than %d local PersistentVolumes, or one has a very long path", maxVolumes))
-		return
-	}
-	v.places = append(v.places, place)
+type volumeKind struct {
+	name, prefix string
+	places       func(value []byte) ([]restoring.Place, error)
 }
 
-func decodeVolume(value []byte, into *corev1.PersistentVolume) error {
+// protobufOf is a pointer to a built-in kind.
+type protobufOf[T any] interface {
+	*T
+	Unmarshal([]byte) error
+}
+
+func kindOf[T any, P protobufOf[T]](name string, placesOf func(P) []restoring.Place) volumeKind {
+	return volumeKind{name, "/registry/" + strings.ToLower(name) + "s/", func(value []byte) ([]restoring.Place, error) {
+		object := P(new(T))
+		if err := decode(value, object); err != nil {
+			return nil, err
+		}
+		return placesOf(object), nil
+	}}
+}
+
+func decode(value []byte, into interface{ Unmarshal([]byte) error }) error {
 	message, isProtobuf := bytes.CutPrefix(value, []byte("k8s\x00"))
 	if !isProtobuf {
 		return json.Unmarshal(value, into)
@@ -69,6 +68,58 @@ func decodeVolume(value []byte, into *corev1.PersistentVolume) error {
 	return into.Unmarshal(envelope.Raw)
 }
 
+func placesOfVolume(pv *corev1.PersistentVolume) []restoring.Place {
+	owner := "PersistentVolume " + pv.Name
+	if claim := pv.Spec.ClaimRef; claim != nil {
+		owner = "PVC " + claim.Namespace + "/" + claim.Name
+	}
+	switch {
+	case pv.Spec.Local != nil:
+		return []restoring.Place{{Path: pv.Spec.Local.Path, Owner: owner}}
+	case pv.Spec.HostPath != nil:
+		return []restoring.Place{{Path: pv.Spec.HostPath.Path, Owner: owner}}
+	}
+	return nil
+}
+
+func hostPaths(kind string, o metav1.Object, pod *corev1.PodSpec) (places []restoring.Place) {
+	// Some operators have a DaemonSet of their own kind.
+	controller := metav1.GetControllerOfNoCopy(o)
+	for _, at := range restoring.HostPathsOf(pod, controller != nil && strings.Contains(controller.Kind, "DaemonSet")) {
+		places = append(places, restoring.Place{Path: at, Owner: "hostPath of " + kind + " " + o.GetNamespace() + "/" + o.GetName()})
+	}
+	return places
+}
+
+// maxVolumes bounds the memory for a cluster that somebody else controls.
+const maxVolumes = 50_000
+
+// localVolumes are the volumes that are directories of a node.
+type localVolumes struct {
+	places []restoring.Place
+	// isListed has the paths of the places, which many pods may share.
+	isListed map[string]bool
+	// err says why some may be missing, and currentErr why only those of the snapshot are known.
+	err, currentErr error
+}
+
+func (v *localVolumes) add(kind volumeKind, key string, value []byte) {
+	places, err := kind.places(value)
+	if err != nil {
+		name := strings.TrimPrefix(key, kind.prefix)
+		v.err = cmp.Or(v.err, fmt.Errorf("%s %.317s cannot be read, possibly because it is encrypted at rest", kind.name, name))
+	}
+	for _, place := range places {
+		switch {
+		case v.isListed[place.Path]:
+		case len(v.places) == maxVolumes || len(place.Path)+len(place.Owner) > 1024:
+			v.err = cmp.Or(v.err, fmt.Errorf("there are more than %d local volumes, or one has a very long path", maxVolumes))
+		default:
+			v.places, v.isListed[place.Path] = append(v.places, place), true
+		}
+	}
+}
+
 // readVolumes reads the current volumes, if etcd has a quorum. Without one, only a snapshot or a member's disk has them.
 func (f *Facts) readVolumes(ctx context.Context, s Sources) {
 	if s.EachValue == nil {
@@ -78,7 +129,12 @@ func (f *Facts) readVolumes(ctx context.Context, s Sources) {
 	defer cancel()
 	err := errors.New("no etcd member responds")
 	if i := slices.IndexFunc(f.Nodes, func(n Node) bool { return n.Etcd.MemberID != 0 }); i >= 0 {
-		err = s.EachValue(ctx, f.Nodes[i].Address, volumesPrefix, f.volumes.add)
+		for _, kind := range volumeKinds {
+			add := func(key string, value []byte) { f.volumes.add(kind, key, value) }
+			if err = s.EachValue(ctx, f.Nodes[i].Address, kind.prefix, add); err != nil {
+				break
+			}
+		}
 	}
 	if f.isOffline() { // A broken etcd is the reason for this restore, so the snapshot has to be enough.
 		f.volumes.currentErr = err
@@ -99,12 +155,14 @@ func (f *Facts) AddVolumesOf(ctx context.Context, reader RecordReader, file stri
 		return
 	}
 	known := len(f.volumes.places)
-	for record, err := range reader.Records(ctx, file, snapshot.Query{Prefix: volumesPrefix}) {
-		if err != nil {
-			f.volumes.err = cmp.Or(f.volumes.err, fmt.Errorf("read the snapshot's PersistentVolumes: %w", err))
-			break
+	for _, kind := range volumeKinds {
+		for record, err := range reader.Records(ctx, file, snapshot.Query{Prefix: kind.prefix}) {
+			if err != nil {
+				f.volumes.err = cmp.Or(f.volumes.err, fmt.Errorf("read the snapshot's %ss: %w", kind.name, err))
+				break
+			}
+			f.volumes.add(kind, string(record.Key), record.Value)
 		}
-		f.volumes.add(string(record.Key), record.Value)
 	}
 	if len(f.volumes.places) > known {
 		f.readDisks(ctx, false)

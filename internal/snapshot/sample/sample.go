@@ -28,7 +28,7 @@ func Plain(t testing.TB) []byte {
 	t.Helper()
 	var keys []string
 	for i := range Revision - 1 {
-		keys = append(keys, fmt.Sprintf("/registry/pods/shop/p%d", i))
+		keys = append(keys, fmt.Sprintf("/registry/configmaps/shop/c%d", i))
 	}
 	return Of(t, keys...)
 }
