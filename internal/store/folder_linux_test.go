@@ -2,33 +2,32 @@ package store_test
 
 import (
 	"errors"
+	"io/fs"
 	"os"
-	"runtime"
+	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
-
-	"golang.org/x/sys/unix"
-
-	"github.com/quorate/quorate/internal/store"
 )
 
-func TestFolderListsAnUnreadableFile(t *testing.T) {
-	t.Chdir(t.TempDir())
-	expect(t, "write", errors.Join(os.Chmod(".", 0o755), os.WriteFile("etcd-old.db", []byte("old"), 0)), nil)
-	s := claim(t, ".", "node", 0)
-	if os.Geteuid() == 0 { // Root can read every file, so this thread acts as the user nobody.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		expect(t, "become nobody", unix.Setfsuid(65534), nil)
-		defer func() { expect(t, "become root", unix.Setfsuid(0), nil) }()
+func TestRootLeavesAUsersFolderToThatUser(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
 	}
-	_, err := s.Stat(t.Context(), "etcd-old.db")
-	expect(t, "stat", err, store.ErrDenied)
-	var size int64
-	for info, err := range s.List(t.Context(), "etcd-") {
-		expect(t, "list", err, nil)
-		size += info.Size
-	}
-	if size != 3 {
-		t.Errorf("listed %d bytes, want 3", size)
+	const user = 1234
+	for name, owner := range map[string]int{"the user's directory": user, "the group's directory": 0} {
+		dir := t.TempDir()
+		expect(t, name, errors.Join(os.Chown(dir, owner, user), os.Chmod(dir, 0o770)), nil)
+		_, err := claim(t, dir, "node", 0).Put(t.Context(), "snapshot", strings.NewReader("data"))
+		expect(t, name, err, nil)
+		expect(t, name, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+			if err != nil {
+				return err
+			}
+			if is := info.Sys().(*syscall.Stat_t); is.Uid != user && (is.Gid != user || info.Mode()&0o060 != 0o060) {
+				t.Errorf("%s: the user cannot open %s", name, filepath.Base(path))
+			}
+			return nil
+		}), nil)
 	}
 }

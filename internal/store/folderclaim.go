@@ -22,7 +22,7 @@ var (
 // An object's time is that of its arrival in the directory, even if a copy has kept the modification time.
 func ClaimFolder(dir, writer string, minFree int64) (_ Store, release func() error, _ error) {
 	f := &folder{dir: dir, writer: writer, minFree: minFree}
-	lock, err := os.OpenFile(f.path(lockName+"-"+writer), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := f.openLock(lockName + "-" + writer)
 	if err != nil {
 		return nil, nil, fmt.Errorf("write to directory %s: %w", dir, err)
 	}

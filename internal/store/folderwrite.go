@@ -62,6 +62,7 @@ func (f *folder) temp(ctx context.Context, name string, r io.Reader) (path strin
 	if err != nil {
 		return "", Info{}, f.missing(err)
 	}
+	disk.GiveToDirOwner(file)
 	_, err = io.Copy(&sparingWriter{folder: f, file: file}, &bounded{ctx: ctx, r: r})
 	if err == nil {
 		err = file.Sync()
@@ -123,7 +124,7 @@ func (f *folder) locked(ctx context.Context, do func() error) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lockWait)
 	defer cancel()
-	file, err := os.OpenFile(f.path(lockName), os.O_CREATE|os.O_RDWR, 0o600)
+	file, err := f.openLock(lockName)
 	if err != nil {
 		return f.missing(err)
 	}
@@ -140,4 +141,18 @@ func (f *folder) locked(ctx context.Context, do func() error) error {
 			return fmt.Errorf("%w: another process holds the store's lock: %w", ErrUnreachable, ctx.Err())
 		}
 	}
+}
+
+// openLock gives away only a file that it has created, because an existing one may be a link to any other file.
+func (f *folder) openLock(name string) (*os.File, error) {
+	file, err := os.OpenFile(f.path(name), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	switch {
+	case err == nil:
+		disk.GiveToDirOwner(file)
+	case errors.Is(err, os.ErrExist):
+		if file, err = os.OpenFile(f.path(name), os.O_RDWR, 0); errors.Is(err, os.ErrPermission) {
+			err = fmt.Errorf("%w; another user has written to the directory, so give its files to this user with chown -R", err)
+		}
+	}
+	return file, err
 }

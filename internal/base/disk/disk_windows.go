@@ -25,6 +25,9 @@ func Open(path string) (*os.File, error) {
 	return os.NewFile(uintptr(file), path), nil
 }
 
+// GiveToDirOwner does nothing, because a new file inherits the permissions of its directory.
+func GiveToDirOwner(*os.File) {}
+
 // How long Replace waits for whoever has the file open, which may be a virus scanner.
 const (
 	busyWait  = 2 * time.Second
