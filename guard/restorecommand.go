@@ -30,6 +30,9 @@ func (c RestoreCommand) endingWith(last ...string) string {
 	args := []string{"quorate", "restore", "etcd", c.Spec.EtcdRef.Name, "-n", c.Namespace}
 	if c.Spec.Restore == nil {
 		args = append(args, "--recover-quorum")
+		if c.Spec.AllowOutdated {
+			args = append(args, "--allow-outdated")
+		}
 	} else {
 		args = slices.Concat(args, restoreFlags(c.Spec.Restore), c.Selection)
 	}

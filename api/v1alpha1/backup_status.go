@@ -137,6 +137,11 @@ type Snapshot struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision,omitempty"`
+	// clusterID is the ID of the etcd cluster that the snapshot was taken of.
+	// +optional
+	// +kubebuilder:validation:MaxLength=16
+	ClusterID string `json:"clusterID,omitempty"`
+
 	// keys is the number of keys in the snapshot.
 	// +optional
 	// +kubebuilder:validation:Minimum=0

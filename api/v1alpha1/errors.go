@@ -49,6 +49,8 @@ const (
 	// ErrVolumeTerminating means that a voting member's PVC or PersistentVolume was deleted,
 	// or that its retained volume is gone or does not fit the PVC that replaces the deleted one.
 	ErrVolumeTerminating ErrorCode = "ERR_VOLUME_TERMINATING"
+	// ErrEarlierData means that a new Etcd does not start empty, because its backup has or may have an earlier Etcd's data.
+	ErrEarlierData ErrorCode = "ERR_EARLIER_DATA"
 	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"
 	// ErrResumeWrites means that etcd still rejects writes after a restore was aborted.

@@ -56,9 +56,10 @@ type EtcdBackupSpec struct {
 	Retention int32 `json:"retention,omitempty"`
 
 	// keep retains older snapshots beside the newest ones that retention counts.
-	// By default, it retains none.
+	// Defaults to 7 daily and 4 weekly snapshots, unless lifecycleExpirationDays
+	// is set. Set it to {} to retain none.
 	// +optional
-	Keep KeepPolicy `json:"keep,omitzero"`
+	Keep *KeepPolicy `json:"keep,omitempty"`
 
 	// lifecycleExpirationDays states the age at which a lifecycle rule of the
 	// bucket deletes objects. If it is set, Quorate prunes nothing, and warns
@@ -95,12 +96,12 @@ type EtcdBackupSpec struct {
 	// +kubebuilder:validation:items:Pattern=`^age1[a-z0-9]{58}$`
 	Recipients []string `json:"recipients,omitempty"`
 
-	// holdChanges makes hibernation, version changes and scale-ins wait until
-	// their snapshot is verified. If false, they proceed with a warning event
-	// when the snapshot fails or exceeds the Etcd's progressDeadlineSeconds.
-	// Defaults to false.
+	// holdChanges says which changes wait if their snapshot fails, or exceeds the
+	// Etcd's progressDeadlineSeconds. By default, a version change waits, and
+	// hibernation and scale-ins proceed with a warning event. If true, all of
+	// them wait. If false, none does.
 	// +optional
-	HoldChanges bool `json:"holdChanges,omitempty"`
+	HoldChanges *bool `json:"holdChanges,omitempty"`
 
 	// continuous records every change between snapshots, so that a restore can
 	// return to any second. It is off by default.

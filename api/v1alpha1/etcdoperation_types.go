@@ -61,7 +61,7 @@ type EtcdOperationSpec struct {
 	// clusterID is the ID of the cluster to replace, from the Etcd's
 	// status.clusterID. The operation is paused if the Etcd has a different ID,
 	// so it cannot run twice, even if a GitOps or backup tool recreates it. It
-	// is required for kind restore-keys.
+	// is required in a new operation.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`
 
@@ -76,7 +76,8 @@ type EtcdOperationSpec struct {
 
 	// without names members of this Etcd that are permanently lost, at most 9. If such a
 	// member is unreachable, its pod is force-deleted and its PVC is deleted, so
-	// make sure that its node is powered off. For kind restore-keys, the only
+	// make sure that its node is powered off. Its PersistentVolume is retained
+	// for a week. For kind restore-keys, the only
 	// entry must be "restore-keys needs a newer Quorate", which makes an older
 	// manager refuse the operation.
 	// +optional
@@ -97,6 +98,10 @@ type EtcdOperationSpec struct {
 	// member that answers still pauses the operation. Defaults to false.
 	// +optional
 	AllowUncheckedForeign bool `json:"allowUncheckedForeign,omitempty"`
+	// allowOutdated lets recover-quorum continue although an EtcdBackup has
+	// later writes than the surviving member. Defaults to false.
+	// +optional
+	AllowOutdated bool `json:"allowOutdated,omitempty"`
 }
 
 // SnapshotName is the name of a snapshot, such as etcd-20300102T150405Z.snapshot.age.

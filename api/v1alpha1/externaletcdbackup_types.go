@@ -64,9 +64,10 @@ type ExternalEtcdBackupSpec struct {
 	Retention int32 `json:"retention,omitempty"`
 
 	// keep retains older snapshots beside the newest ones that retention counts.
-	// By default, it retains none.
+	// Defaults to 7 daily and 4 weekly snapshots, unless lifecycleExpirationDays
+	// is set. Set it to {} to retain none.
 	// +optional
-	Keep KeepPolicy `json:"keep,omitzero"`
+	Keep *KeepPolicy `json:"keep,omitempty"`
 
 	// lifecycleExpirationDays states the age at which a lifecycle rule of the
 	// bucket deletes objects. If it is set, Quorate prunes nothing, and warns
@@ -168,6 +169,8 @@ const (
 	ConditionClusterReplaced = "ClusterReplaced"
 	// ConditionEndpointsOutdated means that spec.endpoints names no member any more, or also another cluster.
 	ConditionEndpointsOutdated = "EndpointsOutdated"
+	// ConditionMemberUnreachable means that the cluster serves, but no member responds at some of spec.endpoints.
+	ConditionMemberUnreachable = "MemberUnreachable"
 )
 
 // Reasons of an ExternalEtcdBackup's condition Ready.
@@ -176,4 +179,6 @@ const (
 	ReasonCredentialsUnusable = "CredentialsUnusable"
 	// ReasonClusterUnavailable means that no member responds with a quorum, or that Quorate must not read the cluster.
 	ReasonClusterUnavailable = "ClusterUnavailable"
+	// ReasonV2KeysLeftOut means that snapshots are taken, but lack the keys in the v2 store of etcd 3.5.
+	ReasonV2KeysLeftOut = "V2KeysLeftOut"
 )

@@ -26,6 +26,9 @@ const (
 	// AnnotationAcknowledgeOutdated on an Etcd keeps its data, and ends the condition DataOutdated.
 	// The condition gives the value, which is not valid for a later Etcd.
 	AnnotationAcknowledgeOutdated = "quorate.dev/acknowledge-outdated"
+	// AnnotationStartEmpty on an Etcd lets it start without the data that its backup may have of an earlier Etcd.
+	// The value is the Etcd's UID, so it is not valid for a later Etcd.
+	AnnotationStartEmpty = "quorate.dev/start-empty"
 	// AnnotationDeleteOldData on an Etcd is a comma-separated list of names from
 	// status.lineage.oldData. The agents delete that data. Later data has other names.
 	AnnotationDeleteOldData = "quorate.dev/delete-old-data"

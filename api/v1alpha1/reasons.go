@@ -192,6 +192,8 @@ const (
 	ReasonNoConditionalWrites = "NoConditionalWrites"
 	// ReasonStoreImmutable means that a Talos restore could not overwrite or delete its marker.
 	ReasonStoreImmutable = "ObjectStoreImmutable"
+	// ReasonMetadataMissing means that the store has a snapshot's data without its metadata.
+	ReasonMetadataMissing = "MetadataMissing"
 	// ReasonChangedInStore and ReasonRemovedFromStore mean that something other than the
 	// controller modified the object store. The corresponding events use the condition type as
 	// their reason.

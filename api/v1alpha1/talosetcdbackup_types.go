@@ -50,9 +50,10 @@ type TalosEtcdBackupSpec struct {
 	// +kubebuilder:validation:Maximum=500
 	Retention int32 `json:"retention,omitempty"`
 	// keep retains older snapshots beside the newest ones that retention counts.
-	// By default, it retains none.
+	// Defaults to 7 daily and 4 weekly snapshots, unless lifecycleExpirationDays
+	// is set. Set it to {} to retain none.
 	// +optional
-	Keep KeepPolicy `json:"keep,omitzero"`
+	Keep *KeepPolicy `json:"keep,omitempty"`
 	// lifecycleExpirationDays states the age at which a lifecycle rule of the
 	// bucket deletes objects. If it is set, Quorate prunes nothing, and warns
 	// before the rule deletes a snapshot that pruning would keep. Quorate does

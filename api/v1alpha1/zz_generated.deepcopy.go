@@ -629,13 +629,22 @@ func (in *EtcdBackupList) DeepCopyObject() runtime.Object {
 func (in *EtcdBackupSpec) DeepCopyInto(out *EtcdBackupSpec) {
 	*out = *in
 	out.EtcdRef = in.EtcdRef
-	out.Keep = in.Keep
+	if in.Keep != nil {
+		in, out := &in.Keep, &out.Keep
+		*out = new(KeepPolicy)
+		**out = **in
+	}
 	out.ObjectStore = in.ObjectStore
 	out.IdentityRef = in.IdentityRef
 	if in.Recipients != nil {
 		in, out := &in.Recipients, &out.Recipients
 		*out = make([]string, len(*in))
 		copy(*out, *in)
+	}
+	if in.HoldChanges != nil {
+		in, out := &in.HoldChanges, &out.HoldChanges
+		*out = new(bool)
+		**out = **in
 	}
 	if in.Continuous != nil {
 		in, out := &in.Continuous, &out.Continuous
@@ -1337,7 +1346,11 @@ func (in *ExternalEtcdBackupSpec) DeepCopyInto(out *ExternalEtcdBackupSpec) {
 		copy(*out, *in)
 	}
 	out.CredentialsRef = in.CredentialsRef
-	out.Keep = in.Keep
+	if in.Keep != nil {
+		in, out := &in.Keep, &out.Keep
+		*out = new(KeepPolicy)
+		**out = **in
+	}
 	out.ObjectStore = in.ObjectStore
 	out.IdentityRef = in.IdentityRef
 	if in.Recipients != nil {
@@ -2926,7 +2939,11 @@ func (in *TalosEtcdBackupList) DeepCopyObject() runtime.Object {
 func (in *TalosEtcdBackupSpec) DeepCopyInto(out *TalosEtcdBackupSpec) {
 	*out = *in
 	out.ClusterRef = in.ClusterRef
-	out.Keep = in.Keep
+	if in.Keep != nil {
+		in, out := &in.Keep, &out.Keep
+		*out = new(KeepPolicy)
+		**out = **in
+	}
 	out.ObjectStore = in.ObjectStore
 	if in.Continuous != nil {
 		in, out := &in.Continuous, &out.Continuous

@@ -1,7 +1,7 @@
 rule: etcd-operation-has-etcd
 defaults:
   operation: CREATE
-  new: {spec: {kind: recover-quorum, etcdRef: {name: orders}, confirm: orders}}
+  new: {spec: {kind: recover-quorum, etcdRef: {name: orders}, confirm: orders, clusterID: c1}}
   allow: [{verb: override, resource: etcds, name: orders}]
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-

@@ -1,13 +1,13 @@
 id: etcd-operation-names-cluster
-doc: Warns when an EtcdOperation does not set spec.clusterID.
+doc: A new EtcdOperation must set spec.clusterID.
 resource: etcdoperations
 operations: [CREATE]
-action: warn
+# restore-keys-planned already refuses a restore of keys without an ID.
 expression: |
-  has(self.spec.clusterID)
+  has(self.spec.clusterID) || has(self.spec.restoreKeys)
 message: >-
-  spec.clusterID is not set, so this operation could overwrite a newer cluster if a GitOps or backup tool recreates it. Set it to status.clusterID of the Etcd. (etcd-operation-names-cluster)
+  An operation without spec.clusterID is refused: it would run again whenever a GitOps or backup tool recreates it. If it has already run, delete its manifest, because adding the current ID would run it again. For a new operation, set spec.clusterID to status.clusterID of the Etcd. (etcd-operation-names-cluster)
 reason: FieldValueRequired
 fieldPath: .spec.clusterID
-layers: [webhook]
+layers: [webhook, vap]
 binds: everyone

@@ -1,7 +1,7 @@
 rule: etcd-operation-needs-override
 defaults:
   operation: CREATE
-  new: {spec: {kind: recover-quorum, etcdRef: {name: orders}, confirm: orders}}
+  new: {spec: {kind: recover-quorum, etcdRef: {name: orders}, confirm: orders, clusterID: c1}}
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-
     Restoring or recovering is refused without the verb override on the Etcd. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (etcd-operation-needs-override)

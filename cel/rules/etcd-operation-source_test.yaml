@@ -1,7 +1,7 @@
 rule: etcd-operation-source
 defaults:
   operation: CREATE
-  new: {spec: {kind: restore, etcdRef: {name: orders}, confirm: orders, restore: {backupRef: {name: hourly}}}}
+  new: {spec: {kind: restore, etcdRef: {name: orders}, confirm: orders, clusterID: c1, restore: {backupRef: {name: hourly}}}}
   allow: [{verb: override, resource: etcds, name: orders}]
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-

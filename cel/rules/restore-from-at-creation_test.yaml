@@ -22,6 +22,14 @@ cases:
   old: {spec: {etcd: null}, status: null}
   patch: {spec: {etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, snapshot: etcd-20260131T020000Z.snapshot.age}}}}
   expect: deny
+- name: added while the Etcd waits beside earlier data
+  old: {spec: {etcd: null}, status: {clusterID: null, lastErrors: [{code: ERR_SYNC_RESOURCE}, {code: ERR_EARLIER_DATA}]}}
+  patch: {spec: {etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, target: {latest: true}}}}}
+  expect: allow
+- name: added while another error delays the cluster
+  old: {spec: {etcd: null}, status: {clusterID: null, lastErrors: [{code: ERR_SYNC_RESOURCE}]}}
+  patch: {spec: {etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, target: {latest: true}}}}}
+  expect: deny
 - name: taken out of the manifest
   patch: {spec: {etcd: null}}
   expect: allow

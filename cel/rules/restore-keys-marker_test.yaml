@@ -26,5 +26,5 @@ cases:
   patch: {spec: {without: [restore-keys needs a newer Quorate, orders-1]}}
   expect: deny
 - name: a recovery
-  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: null, clusterID: null}}
+  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: null}}
   expect: allow

@@ -20,7 +20,7 @@ cases:
   patch: {spec: {restoreKeys: null}}
   expect: deny
 - name: a recovery
-  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: null, clusterID: null}}
+  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: null}}
   expect: allow
 - name: a recovery with keys
   patch: {spec: {kind: recover-quorum, without: null}}

@@ -29,5 +29,5 @@ cases:
   patch: {spec: {restoreKeys: {plannedRevision: null, dryRun: false}}}
   expect: deny
 - name: a recovery
-  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: null, clusterID: null}}
+  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: null}}
   expect: allow

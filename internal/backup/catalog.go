@@ -52,9 +52,10 @@ type Entry struct {
 	MetaSum    string
 	// KeptUntil is set by NotePutBack.
 	KeptUntil time.Time
-	// IsOfOtherCommand is set by NoteOtherCommands. The snapshot then stays, and counts for neither the schedule nor the retention.
-	IsOfOtherCommand bool
-	isConcurrent     bool
+	// IsOfOtherWriter is set by NoteOtherCommands and NoteOtherResources. The snapshot then stays, and counts for neither the schedule
+	// nor the retention.
+	IsOfOtherWriter bool
+	isConcurrent    bool
 	// showsLateArrival is set by NoteLateArrivals.
 	showsLateArrival bool
 }
@@ -160,7 +161,7 @@ func (c Catalog) firstOrdered() int {
 func (c Catalog) LastScheduled(now time.Time) time.Time {
 	for _, e := range c.Taken {
 		switch {
-		case e.isOfRestore() || e.isAhead(now) || e.IsOfOtherCommand:
+		case e.isOfRestore() || e.isAhead(now) || e.IsOfOtherWriter:
 		case e.Time.After(now):
 			return now
 		default:

@@ -71,7 +71,7 @@ func (c Catalog) planDelete(named Entry, wholeHistory bool, preference *timeline
 	id, deleted := timeline.IDOf(&named.Meta), preference.Of(named.Name)
 	switch {
 	case named.Kind() == snapshot.KindImported:
-		return DeletePlan{Snapshots: []Entry{named}, Objects: []string{named.MetaObject.Name, named.Name}}, nil
+		return DeletePlan{Snapshots: []Entry{named}, Objects: []string{named.Name, named.MetaObject.Name}}, nil
 	case !named.Kind().IsTaken():
 		return DeletePlan{}, fmt.Errorf("a restore has built %s, and the backup prunes it after a week", named.Name)
 	case deleted == nil, preference.MayBeCurrent(deleted):
@@ -99,11 +99,11 @@ func (c Catalog) planDelete(named Entry, wholeHistory bool, preference *timeline
 	plan.Objects = append(plan.Objects, segments...)
 	plan.Snapshots = slices.DeleteFunc(slices.Clone(c.Taken), func(e Entry) bool { return timeline.IDOf(&e.Meta) != id })
 	for _, e := range plan.Snapshots {
-		if e.Name != named.Name { // Data without metadata is a leftover, which the backup prunes.
-			plan.Objects = append(plan.Objects, e.MetaObject.Name, e.Name)
+		if e.Name != named.Name { // Metadata without data is a leftover, which the backup prunes.
+			plan.Objects = append(plan.Objects, e.Name, e.MetaObject.Name)
 		}
 	}
-	plan.Objects = append(plan.Objects, named.MetaObject.Name, named.Name)
+	plan.Objects = append(plan.Objects, named.Name, named.MetaObject.Name)
 	return plan, nil
 }
 

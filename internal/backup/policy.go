@@ -13,7 +13,9 @@ import (
 type Policy struct {
 	Schedule  string
 	Retention int32
-	Keep      v1alpha1.KeepPolicy
+	// Keep is set by SetKeep.
+	Keep           v1alpha1.KeepPolicy
+	hasDefaultKeep bool
 	// Continuous is nil unless every change is recorded.
 	Continuous              *v1alpha1.ContinuousBackup
 	LifecycleExpirationDays int32
@@ -23,7 +25,22 @@ type Policy struct {
 // PolicyOf returns the policy of a backup resource.
 func PolicyOf(b v1alpha1.Backup) Policy {
 	spec := b.BackupSpec()
-	return Policy{spec.Schedule, spec.Retention, spec.Keep, spec.Continuous.DeepCopy(), spec.LifecycleExpirationDays, spec.Compression}
+	p := Policy{
+		Schedule: spec.Schedule, Retention: spec.Retention, Continuous: spec.Continuous.DeepCopy(),
+		LifecycleExpirationDays: spec.LifecycleExpirationDays, Compression: spec.Compression,
+	}
+	p.SetKeep(spec.Keep)
+	return p
+}
+
+// SetKeep takes what the user has chosen, or nil. A lifecycle rule gets no default, because the rule may be too short for it.
+func (p *Policy) SetKeep(chosen *v1alpha1.KeepPolicy) {
+	switch {
+	case chosen != nil:
+		p.Keep = *chosen
+	case !p.Lifecycle().IsSet():
+		p.Keep, p.hasDefaultKeep = v1alpha1.KeepPolicy{Daily: 7, Weekly: 4}, true
+	}
 }
 
 // Compresses reports whether new snapshots are compressed.

@@ -2,7 +2,7 @@
 // returns decides, without any request, which of them are listed and pruned. The package needs no Kubernetes API.
 //
 // A snapshot is two objects: the encrypted data, and the signed metadata that is written once the data is verified.
-// Data without metadata is never listed, and is deleted after a day. A process may therefore die at any point.
+// Neither is listed without the other, so a process may die at any point.
 package backup
 
 import (

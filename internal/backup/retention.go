@@ -14,7 +14,7 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// LeftoverAge is when an incomplete snapshot is deleted. No upload takes that long.
+	// LeftoverAge is when an incomplete snapshot is given up. No upload takes that long.
 	LeftoverAge = day
 )
 
@@ -110,7 +110,7 @@ func (c Catalog) missed(all *timeline.Set) []*timeline.Timeline {
 }
 
 // surplus returns the snapshots beyond retention and keep. It never returns the newest verified one, the newest one
-// that was taken with a quorum, one that can undo a recent restore, or one whose place in the order is unknown.
+// that was taken with a quorum, one that can undo a recent restore or a mass deletion, or one whose place in the order is unknown.
 func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time) (out []Entry) {
 	unplaced := map[string]bool{}
 	for _, e := range c.Taken[:c.firstOrdered()] {
@@ -119,7 +119,7 @@ func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time)
 		}
 	}
 	// A time in the future takes no period away from another snapshot. It gets its own, in case it is the present that is wrong.
-	own := without(c.Taken, func(e Entry) bool { return e.IsOfOtherCommand })
+	own := without(c.Taken, func(e Entry) bool { return e.IsOfOtherWriter })
 	byAge := keptByAge(without(own, func(e Entry) bool { return e.isAhead(now) }), keep)
 	maps.Copy(byAge, keptByAge(own, keep))
 	verified := slices.IndexFunc(c.Taken, func(e Entry) bool { return e.Verified != nil && !unplaced[e.Name] })
@@ -130,7 +130,7 @@ func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time)
 	kept := 0
 	for i, e := range c.Taken {
 		switch {
-		case c.canUndoRestore(i, now), unplaced[e.Name], e.IsOfOtherCommand:
+		case c.canUndoRestore(i, now), unplaced[e.Name], e.IsOfOtherWriter:
 		case e.isAdditional() && i != verified && i != fresh && i != byDefault: // PlanPrune keeps it for as long as it is needed.
 			out = append(out, e)
 		case e.isAdditional():
@@ -141,7 +141,8 @@ func (c Catalog) surplus(retention int, keep v1alpha1.KeepPolicy, now time.Time)
 			out = append(out, e)
 		}
 	}
-	return out
+	forDrops := c.keptForDrops(now)
+	return slices.DeleteFunc(out, func(e Entry) bool { return forDrops[e.Name] })
 }
 
 // keptByAge returns the names of the last snapshots of the most recent days, weeks and months. Only periods with a
@@ -200,14 +201,31 @@ func (c Catalog) canUndoRestore(i int, now time.Time) bool {
 	return i > 0 && 0 < c.Taken[i-1].Revision && c.Taken[i-1].Revision < e.Revision && now.Sub(c.Taken[i-1].Time) < timeline.UndoAge
 }
 
-// leftovers returns the objects that have been incomplete for a day, and the copies of restores that never began or did not end.
+// leftovers returns the metadata that has had no data for a day, and the copies of restores that never began or did not end.
 func (c Catalog) leftovers(now time.Time) (out []store.Info) {
 	for _, o := range slices.Concat(c.Incomplete, c.Copies) {
-		if now.Sub(o.Modified) >= LeftoverAge {
+		if now.Sub(o.Modified) >= LeftoverAge && !c.isUnattributed(o) {
 			out = append(out, o)
 		}
 	}
 	return out
+}
+
+// isUnattributed reports whether an incomplete object is a snapshot's data. Only metadata or a record says whose data that is, and
+// whether anybody still needs it.
+func (c Catalog) isUnattributed(o store.Info) bool {
+	_, isData := snapshot.ParseName(o.Name)
+	return isData && !slices.ContainsFunc(c.Records, func(r changes.Parts) bool { return r.Name == o.Name })
+}
+
+// Unattributed names the snapshots whose data has had no metadata for a day, oldest first. They are never deleted.
+func (c Catalog) Unattributed(now time.Time) (names []string) {
+	for _, o := range c.Incomplete {
+		if now.Sub(o.Modified) >= LeftoverAge && c.isUnattributed(o) {
+			names = append(names, o.Name)
+		}
+	}
+	return names
 }
 
 // Cutoff returns the earliest time that must stay restorable. Without spec.continuous, the changes
@@ -216,7 +234,7 @@ func (c Catalog) Cutoff(policy Policy, now time.Time) time.Time {
 	var counted, bases []time.Time
 	for i, e := range c.Taken {
 		switch {
-		case e.isAhead(now), e.IsOfOtherCommand:
+		case e.isAhead(now), e.IsOfOtherWriter:
 		case e.isAdditional():
 			bases = append(bases, e.Time)
 		case !c.canUndoRestore(i, now) && !e.DataDisputed:

@@ -1,11 +1,13 @@
 package backup
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 func TestCommandsKeepWhatEachWouldKeepAlone(t *testing.T) {
@@ -15,7 +17,7 @@ func TestCommandsKeepWhatEachWouldKeepAlone(t *testing.T) {
 		e := verifiedAt(now)
 		e.Writer = p.Writer("node")
 		c.Add(e)
-		c.NoteOtherCommands(*e.Writer, overridesRetention)
+		c.NoteOtherCommands("node", p, overridesRetention)
 		for _, pruned := range c.PlanPrune(p, Holds{}, now).Snapshots {
 			c.Taken = slices.DeleteFunc(c.Taken, func(e Entry) bool { return e.Name == pruned.Name })
 		}
@@ -45,13 +47,26 @@ func TestCommandsHaveTheirOwnWindowAndSchedule(t *testing.T) {
 	c := Catalog{Taken: []Entry{verifiedAt(start), verifiedAt(start.Add(-time.Hour))}}
 	c.Taken[0].Writer, c.Taken[1].Writer = cron.Writer("node"), unit.Writer("node")
 	for overridesRetention, want := range map[bool]time.Time{false: start.Add(-day), true: start} {
-		c.NoteOtherCommands(*cron.Writer("node"), overridesRetention)
+		c.NoteOtherCommands("node", cron, overridesRetention)
 		if got := c.Cutoff(cron, start); !got.Equal(want) {
 			t.Errorf("override %t: the changes stay from %s, want %s", overridesRetention, got, want)
 		}
 	}
-	c.NoteOtherCommands(*unit.Writer("node"), false)
+	c.NoteOtherCommands("node", unit, false)
 	if got := c.LastScheduled(start); !got.Equal(c.Taken[1].Time) {
 		t.Errorf("the unit's schedule continues from %s", got)
+	}
+}
+
+func TestCommandRecognizesWhatItStoredUnderTheOldDefaults(t *testing.T) {
+	p := Policy{Schedule: "@hourly", Retention: 48}
+	p.SetKeep(nil)
+	c := Catalog{Taken: []Entry{verifiedAt(start), verifiedAt(start.Add(-time.Hour))}}
+	const signed = "--schedule='@hourly' --retention=48 --keep-daily=%d --keep-weekly=0 --keep-monthly=0"
+	for days := range c.Taken {
+		c.Taken[days].Writer = &snapshot.Writer{ID: "node", Policy: fmt.Sprintf(signed, days)}
+	}
+	if c.NoteOtherCommands("node", p, false); c.Taken[0].IsOfOtherWriter || !c.Taken[1].IsOfOtherWriter {
+		t.Errorf("got %+v, want only the snapshot with --keep-daily=1 to be another command's", c.Taken)
 	}
 }

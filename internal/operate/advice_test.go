@@ -49,7 +49,7 @@ func TestPlanWeighsTheRecordingAgainstTheSurvivor(t *testing.T) {
 		{Name: "main-0", State: v1alpha1.DiskLog}, {Name: "main-1", State: v1alpha1.DiskEmpty}, {Name: "main-2", State: v1alpha1.DiskEmpty},
 	}}
 	for want, request := range map[string]EtcdRequest{
-		"up to 2030-01-02T08:00:00Z (revision 800). If main-0 was down or cut off before then, a restore loses less: use --latest": {RecoverQuorum: true},
+		"up to 2030-01-02T08:00:00Z (revision 800). If it is ahead of main-0, the recovery is paused": {RecoverQuorum: true},
 
 		"A surviving member may have later writes": {Target: &v1alpha1.RestoreTarget{Latest: true}},
 	} {

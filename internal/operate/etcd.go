@@ -34,6 +34,8 @@ type EtcdRequest struct {
 	AllowUncheckedForeign bool
 	// AllowDisablingAuthentication accepts data that may lack the authentication which the cluster requires.
 	AllowDisablingAuthentication bool
+	// AllowOutdated accepts that a quorum recovery gives up writes which a backup has.
+	AllowOutdated bool
 	// Target selects a time or a revision instead of a snapshot. Snapshot then names its base, if any.
 	Target *v1alpha1.RestoreTarget
 	// WriteStopDeadline is 0 for the default.
@@ -74,6 +76,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	p.Order.WithoutForeign, p.Order.AllowUncheckedForeign = r.WithoutForeign, r.AllowUncheckedForeign
 	if r.RecoverQuorum {
 		p.Title, p.Order.Kind = "Recover the quorum of Etcd "+e.Name, v1alpha1.OperationRecoverQuorum
+		p.Order.AllowOutdated = r.AllowOutdated
 	}
 	order := p.Order
 	if !r.RecoverQuorum { // The snapshot is chosen later, and a blocked plan has none.
@@ -154,7 +157,8 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 			"To avoid that, upgrade to etcd 3.6 first, or take a snapshot and restore with --without-undo.")
 	}
 	if len(p.Abandoned) > 0 {
-		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected. Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
+		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected, and their volumes are retained for a week. "+
+			"Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
 	}
 	p.addSteps(e, from)
 	p.addOtherSide(e)
@@ -191,10 +195,14 @@ func (p *EtcdPlan) addRecordedChanges(ctx context.Context, kube client.Reader, e
 		p.Lost = append(p.Lost, "A continuous backup may have some of those writes, but the EtcdBackups cannot be listed.")
 		return
 	}
+	consequence := "the recovery is paused before it replaces any data, and gives the command for a restore, which loses less"
+	if p.Order.AllowOutdated {
+		consequence = "its later writes are lost too, because of --allow-outdated"
+	}
 	for _, b := range all.Items {
 		if newest, ok := listed.Of(&b).NewestRange(); ok && b.Spec.EtcdRef.Name == e.Name {
-			p.Lost = append(p.Lost, fmt.Sprintf("EtcdBackup %s has recorded the writes up to %s (revision %d). If %s was down or cut off before then, a restore loses less: use --latest instead of --recover-quorum.",
-				b.Name, newest.To.UTC().Format(time.RFC3339), newest.ToRevision, p.Founder.Name))
+			p.Lost = append(p.Lost, fmt.Sprintf("EtcdBackup %s has recorded the writes up to %s (revision %d). If it is ahead of %s, %s.",
+				b.Name, newest.To.UTC().Format(time.RFC3339), newest.ToRevision, p.Founder.Name, consequence))
 		}
 	}
 }

@@ -84,7 +84,7 @@ type Marker struct {
 	WriteStopDeadlineSeconds int32 `json:"writeStopDeadlineSeconds,omitempty"`
 	WritesStopped            bool  `json:"writesStopped,omitempty"`
 
-	// Disks are those that an offline restore has copied or found empty, because no running etcd had their data.
+	// Disks are those that the restore has copied or found empty, because no running etcd had their data.
 	// RetiredByCommand is set if no controller will find the marker. Older versions ignore and drop both.
 	Disks            []DiskRecord `json:"disks,omitempty"`
 	RetiredByCommand bool         `json:"retiredByCommand,omitempty"`

@@ -174,8 +174,8 @@ func (s *SafetySnapshots) Supersede(ctx context.Context, earlier, name string) e
 			unused = append(unused, snapshot.PartsName(r.Name))
 		}
 	}
-	if was.Base.Name != is.Base.Name { // The data goes last, so that no listed snapshot lacks it.
-		unused = append(unused, snapshot.MetaName(was.Base.Name), was.Base.Name)
+	if was.Base.Name != is.Base.Name { // The data goes first, because a backup prunes only metadata that is left alone.
+		unused = append(unused, was.Base.Name, snapshot.MetaName(was.Base.Name))
 	}
 	for _, object := range unused {
 		if err := s.Store.Delete(ctx, object); err != nil {
@@ -217,6 +217,10 @@ func (s *SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []
 			IsDown:   talos.IsDown,
 		})
 	}
-	taking := stored.Taking{Store: s.Store, Key: s.Key, Inspector: s.Inspector, Scratch: s.scratch(), Now: s.Now}
-	return taking.Take(ctx, meta, sources)
+	return s.Taking().Take(ctx, meta, sources)
+}
+
+// Taking returns how the safety snapshots are stored.
+func (s *SafetySnapshots) Taking() stored.Taking {
+	return stored.Taking{Store: s.Store, Key: s.Key, Inspector: s.Inspector, Scratch: s.scratch(), Now: s.Now}
 }

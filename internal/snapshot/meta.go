@@ -42,7 +42,7 @@ type Meta struct {
 	EtcdUID string `json:"etcdUID,omitempty"`
 	// External is set if an ExternalEtcdBackup took the snapshot.
 	External *External `json:"external,omitempty"`
-	// Writer is set if quorate backup run took the snapshot. Older versions ignore it.
+	// Writer is set if quorate backup run took the snapshot, or one of several resources in one place. Older versions ignore it.
 	Writer *Writer `json:"writer,omitempty"`
 	// ClusterVersion is etcd's own. No older minor starts on the snapshot.
 	ClusterVersion string `json:"clusterVersion,omitempty"`
@@ -95,9 +95,9 @@ type External struct {
 	RaftOffset int64  `json:"raftOffset"`
 }
 
-// Writer tells the commands apart that use one name in one store.
+// Writer tells the backups apart that use one name in one store.
 type Writer struct {
-	// ID stands for a machine and its endpoints. All snapshots of a history have the same one.
+	// ID is a resource's name, or stands for a command's machine and endpoints. All snapshots of a command's history have the same one.
 	ID string `json:"id"`
 	// Policy has the flags of the schedule and the retention. It is compared as text, so its format must not change.
 	Policy string `json:"policy"`

@@ -118,10 +118,10 @@ spec:
                 type: object
               holdChanges:
                 description: |-
-                  holdChanges makes hibernation, version changes and scale-ins wait until
-                  their snapshot is verified. If false, they proceed with a warning event
-                  when the snapshot fails or exceeds the Etcd's progressDeadlineSeconds.
-                  Defaults to false.
+                  holdChanges says which changes wait if their snapshot fails, or exceeds the
+                  Etcd's progressDeadlineSeconds. By default, a version change waits, and
+                  hibernation and scale-ins proceed with a warning event. If true, all of
+                  them wait. If false, none does.
                 type: boolean
               identityRef:
                 description: |-
@@ -142,7 +142,8 @@ spec:
               keep:
                 description: |-
                   keep retains older snapshots beside the newest ones that retention counts.
-                  By default, it retains none.
+                  Defaults to 7 daily and 4 weekly snapshots, unless lifecycleExpirationDays
+                  is set. Set it to {} to retain none.
                 properties:
                   daily:
                     description: daily is the number of days.
@@ -557,6 +558,11 @@ spec:
                         authenticationEnabled is true if the snapshot's metadata says that etcd
                         required authentication. Older versions of Quorate did not record that.
                       type: boolean
+                    clusterID:
+                      description: clusterID is the ID of the etcd cluster that the
+                        snapshot was taken of.
+                      maxLength: 16
+                      type: string
                     concurrent:
                       description: |-
                         concurrent is true if the snapshot was taken of another cluster that ran at
@@ -841,6 +847,11 @@ spec:
                         authenticationEnabled is true if the snapshot's metadata says that etcd
                         required authentication. Older versions of Quorate did not record that.
                       type: boolean
+                    clusterID:
+                      description: clusterID is the ID of the etcd cluster that the
+                        snapshot was taken of.
+                      maxLength: 16
+                      type: string
                     concurrent:
                       description: |-
                         concurrent is true if the snapshot was taken of another cluster that ran at

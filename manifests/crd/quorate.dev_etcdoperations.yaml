@@ -75,6 +75,11 @@ spec:
           spec:
             description: spec is the requested operation. Immutable.
             properties:
+              allowOutdated:
+                description: |-
+                  allowOutdated lets recover-quorum continue although an EtcdBackup has
+                  later writes than the surviving member. Defaults to false.
+                type: boolean
               allowUncheckedForeign:
                 description: |-
                   allowUncheckedForeign lets withoutForeign give up members that no agent
@@ -86,7 +91,7 @@ spec:
                   clusterID is the ID of the cluster to replace, from the Etcd's
                   status.clusterID. The operation is paused if the Etcd has a different ID,
                   so it cannot run twice, even if a GitOps or backup tool recreates it. It
-                  is required for kind restore-keys.
+                  is required in a new operation.
                 maxLength: 16
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
@@ -325,7 +330,8 @@ spec:
                 description: |-
                   without names members of this Etcd that are permanently lost, at most 9. If such a
                   member is unreachable, its pod is force-deleted and its PVC is deleted, so
-                  make sure that its node is powered off. For kind restore-keys, the only
+                  make sure that its node is powered off. Its PersistentVolume is retained
+                  for a week. For kind restore-keys, the only
                   entry must be "restore-keys needs a newer Quorate", which makes an older
                   manager refuse the operation.
                 items:

@@ -3208,6 +3208,7 @@ spec:
             !self.spec.?etcd.?restoreFrom.hasValue()
             || oldSelf.spec.?etcd.?restoreFrom.hasValue()
             || oldSelf.?status.?clusterID.hasValue()
+            || has(oldSelf.status) && has(oldSelf.status.lastErrors) && oldSelf.status.lastErrors.exists(e, e.code == 'ERR_EARLIER_DATA')
         - fieldPath: .spec.replicas
           message: Scaling in is refused while members are joining or bootstrap members
             are being removed. Wait until condition ScaleOperationInProgress is False,

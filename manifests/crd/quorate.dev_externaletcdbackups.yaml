@@ -151,7 +151,8 @@ spec:
               keep:
                 description: |-
                   keep retains older snapshots beside the newest ones that retention counts.
-                  By default, it retains none.
+                  Defaults to 7 daily and 4 weekly snapshots, unless lifecycleExpirationDays
+                  is set. Set it to {} to retain none.
                 properties:
                   daily:
                     description: daily is the number of days.
@@ -590,6 +591,11 @@ spec:
                         authenticationEnabled is true if the snapshot's metadata says that etcd
                         required authentication. Older versions of Quorate did not record that.
                       type: boolean
+                    clusterID:
+                      description: clusterID is the ID of the etcd cluster that the
+                        snapshot was taken of.
+                      maxLength: 16
+                      type: string
                     concurrent:
                       description: |-
                         concurrent is true if the snapshot was taken of another cluster that ran at
@@ -874,6 +880,11 @@ spec:
                         authenticationEnabled is true if the snapshot's metadata says that etcd
                         required authentication. Older versions of Quorate did not record that.
                       type: boolean
+                    clusterID:
+                      description: clusterID is the ID of the etcd cluster that the
+                        snapshot was taken of.
+                      maxLength: 16
+                      type: string
                     concurrent:
                       description: |-
                         concurrent is true if the snapshot was taken of another cluster that ran at

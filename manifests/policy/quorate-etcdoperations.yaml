@@ -37,6 +37,15 @@ spec:
       it and create a new one. (etcd-operation-immutable)'
     reason: Forbidden
   - expression: |-
+      request.operation != 'CREATE' || request.?subResource.orValue('') != '' || (
+      has(object.spec.clusterID) || has(object.spec.restoreKeys)
+      )
+    message: 'An operation without spec.clusterID is refused: it would run again whenever
+      a GitOps or backup tool recreates it. If it has already run, delete its manifest,
+      because adding the current ID would run it again. For a new operation, set spec.clusterID
+      to status.clusterID of the Etcd. (etcd-operation-names-cluster)'
+    reason: Invalid
+  - expression: |-
       variables.spec == null || (
       (variables.spec.kind == 'restore') == has(variables.spec.restore)
       ) ? true : variables.spec == variables.oldSpec

@@ -378,6 +378,7 @@ spec:
       !object.spec.?etcd.?restoreFrom.hasValue()
       || oldObject.spec.?etcd.?restoreFrom.hasValue()
       || oldObject.?status.?clusterID.hasValue()
+      || has(oldObject.status) && has(oldObject.status.lastErrors) && oldObject.status.lastErrors.exists(e, e.code == 'ERR_EARLIER_DATA')
       )
     message: 'Adding restoreFrom while the cluster is forming is refused: its members
       may already be starting without data. To restore now, delete this Etcd and create

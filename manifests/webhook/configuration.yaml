@@ -42,6 +42,8 @@ webhooks:
     expression: |-
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
+      || request.resource.resource == "talosetcdbackups"
+      || request.resource.resource == "etcdbackups"
       || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
@@ -143,6 +145,8 @@ webhooks:
       request.operation == "DELETE" || !(
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
+      || request.resource.resource == "talosetcdbackups"
+      || request.resource.resource == "etcdbackups"
       || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]

@@ -47,21 +47,17 @@ func (w *world) stores(names ...string) {
 
 func metaOf(name string) string { return snapshot.MetaName(name) }
 
-const waiting = "The store has no snapshots yet. The next snapshot is due at 2030-01-02T12:00:00Z."
-
 // A snapshot is taken when it is due and not before, proved, and listed with all that is
 // known of it.
 //
 // covers: C-4
 func TestScheduled(t *testing.T) {
 	w := newWorld(t)
+	w.to(12, 0)
+	w.reconcile()
 	if again := w.reconcile().RequeueAfter; again != engine.RelistEvery {
 		t.Errorf("again after %v", again)
 	}
-	w.is("Ready", metav1.ConditionFalse, v1alpha1.ReasonNoSnapshot, waiting)
-	w.stores()
-	w.to(12, 0)
-	w.reconcile()
 	w.stores(noon, metaOf(noon))
 	got := w.backup().Status.Snapshots
 	if len(got) != 1 {
@@ -72,7 +68,7 @@ func TestScheduled(t *testing.T) {
 		t.Errorf("listed: %+v", got)
 	}
 	w.is("Ready", metav1.ConditionTrue, v1alpha1.ReasonSnapshotProved,
-		"Snapshots: 1. The latest, "+noon+", has 12 keys at revision 100 and members cp-1, cp-2; it is verified. The next snapshot is due at 2030-01-02T12:00:00Z.")
+		"Snapshots: 1. The latest, "+noon+", has 12 keys at revision 100 and members cp-1, cp-2; it is verified. The next snapshot is due at 2030-01-02T13:00:00Z.")
 	w.is("Reconciling", "", "", "")
 	w.is("Stalled", "", "", "")
 	if got := w.took(); len(got) != 1 || !strings.HasPrefix(got[0], "Normal BackupProved: Snapshots: 1. The latest, "+noon) {
@@ -238,3 +234,11 @@ func TestControlPlanesThatFail(t *testing.T) {
 type brokenReader struct{ err error }
 
 func (b brokenReader) Read([]byte) (int, error) { return 0, b.err }
+
+func TestNewBackupTakesItsFirstSnapshotAtOnce(t *testing.T) {
+	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Schedule = "@weekly" })
+	w.reconcile()
+	w.restart()
+	w.after(time.Hour)
+	w.lists("etcd-20300102T113000Z.snapshot.age")
+}

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -49,7 +51,8 @@ func TestWhatIsNotWhole(t *testing.T) {
 	w.reconcile()
 	const next = "etcd-20300103T120000Z.snapshot.age"
 	w.lists(next, noon)
-	w.stores(other, metaOf(other), newer, metaOf(newer), sized, metaOf(sized), alone, noon, metaOf(noon), next, metaOf(next), "etcd-restore.snapshot.age", "notes.txt")
+	w.stores(half, other, metaOf(other), newer, metaOf(newer), sized, metaOf(sized), alone, noon, metaOf(noon), next, metaOf(next),
+		"etcd-restore.snapshot.age", "notes.txt")
 }
 
 func TestNext(t *testing.T) {
@@ -116,4 +119,21 @@ func TestFullCatalogStopsNoBackupAndIsPruned(t *testing.T) {
 	w.after(time.Second)
 	w.stores(noon, metaOf(noon))
 	w.is(v1alpha1.ConditionSnapshotsVanished, "", "", "")
+}
+
+// Such data may be the only copy, and age -d can read it.
+func TestDataWithoutMetadataIsReportedAndStays(t *testing.T) {
+	w := newWorld(t)
+	w.to(12, 0)
+	w.reconcile()
+	w.unstore(metaOf(noon))
+	w.aged()
+	w.after(40 * day)
+	if !slices.Contains(w.files(), noon) {
+		t.Errorf("only %q are left", w.files())
+	}
+	c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsUnproved)
+	if c == nil || !strings.Contains(c.Message, "without metadata") || !strings.Contains(c.Message, noon) {
+		t.Errorf("the condition is %+v", c)
+	}
 }

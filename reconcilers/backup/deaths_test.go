@@ -3,8 +3,11 @@ package backup
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -57,6 +60,13 @@ func play(t *testing.T, killAt int, after bool) []string {
 	var want []string
 	for _, name := range listed {
 		want = append(want, name, metaOf(name))
+	}
+	// A death between the two uploads leaves data that nothing attributes. It stays, and is reported.
+	const interrupted = "etcd-20300102T140000Z.snapshot.age"
+	if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsUnproved); c != nil {
+		if want = append([]string{interrupted}, want...); !strings.Contains(c.Message, interrupted) {
+			t.Errorf("the condition is %+v", c)
+		}
 	}
 	w.stores(want...)
 	if len(listed) != 2 {

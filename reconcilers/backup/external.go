@@ -125,6 +125,7 @@ func (c *externalSubject) report(f frame, catalog *backup.Catalog) {
 	set := func(kind string, p v1alpha1.Problem) { health.SetWarning(f, kind, kind, p) }
 	set(v1alpha1.ConditionCertificateExpiring, c.credentials.ExpiryProblem(c.object.Spec.CredentialsRef.Name, c.reconciler.Clock.Now()))
 	set(v1alpha1.ConditionEndpointsOutdated, c.OutdatedProblem())
+	set(v1alpha1.ConditionMemberUnreachable, c.UnreachableProblem())
 	set(v1alpha1.ConditionClusterReplaced, c.replacedProblem(catalog))
 }
 

@@ -33,9 +33,10 @@ func newExternalShelf(t *testing.T) externalShelf {
 	identity := &corev1.Secret{}
 	must(t, s.api.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "identity"}, identity))
 	b := &v1alpha1.ExternalEtcdBackup{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", CreationTimestamp: metav1.NewTime(start)},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", CreationTimestamp: neverDue},
 		Spec:       v1alpha1.ExternalEtcdBackupSpec{Endpoints: []v1alpha1.URL{"http://a:2379"}, IdentityRef: v1alpha1.LocalRef{Name: "identity"}, Schedule: "0 0 1 1 *", Retention: 1},
 	}
+	b.Spec.Keep = &v1alpha1.KeepPolicy{}
 	s.api = fakeapi.NewBuilder(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b, identity).Build()
 	s.restart()
 	s.r.ExternalStores = func(context.Context, *v1alpha1.ExternalEtcdBackup) (store.Store, error) { return s.disk, nil }
@@ -79,8 +80,9 @@ func TestEarlierHistoriesAreKeptAndReported(t *testing.T) {
 func TestNearlyEmptySnapshotsDisplaceNoOthers(t *testing.T) {
 	s := newExternalShelf(t)
 	withKeys := s.keepOf("current", 3*time.Hour, 900)
-	s.keepOf("current", 2*time.Hour, 5)
-	s.expectListed(s.keepOf("current", time.Hour, 5), withKeys)
+	firstEmpty := s.keepOf("current", 2*time.Hour, 5)
+	s.keepOf("current", 90*time.Minute, 5)
+	s.expectListed(s.keepOf("current", time.Hour, 5), firstEmpty, withKeys)
 }
 
 func TestNothingIsPrunedUnderTheCorruptAlarm(t *testing.T) {

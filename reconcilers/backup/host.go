@@ -86,7 +86,7 @@ func settingsOf(b v1alpha1.Backup) engine.Settings {
 		_, recipients = b.Identity()
 	}
 	return engine.Settings{
-		Policy: backup.PolicyOf(b), Names: setting.Spec, ID: string(b.GetUID()), Namespace: b.GetNamespace(),
+		Policy: backup.PolicyOf(b), Names: setting.Spec, ID: string(b.GetUID()), Namespace: b.GetNamespace(), Writer: b.GetName(),
 		Generation: b.GetGeneration(), Created: b.GetCreationTimestamp().Time,
 		Store: store.Describe(at), Destination: fmt.Sprint(at, recipients),
 		Request:         conditions.Request(b, v1alpha1.AnnotationBackupRequested),

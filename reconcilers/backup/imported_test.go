@@ -22,6 +22,9 @@ import (
 	"github.com/quorate/quorate/internal/testing/fakeapi"
 )
 
+// neverDue is the creation time of a backup whose first snapshot is not due during a test.
+var neverDue = metav1.NewTime(start.AddDate(1, 0, 0))
+
 // shelf is an EtcdBackup with a retention of 1 and no snapshot due, whose store the test fills.
 type shelf struct {
 	*world
@@ -41,9 +44,10 @@ func newShelf(t *testing.T) *shelf {
 		t.Fatal(err)
 	}
 	b := &v1alpha1.EtcdBackup{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", CreationTimestamp: metav1.NewTime(start)},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", CreationTimestamp: neverDue},
 		Spec:       v1alpha1.EtcdBackupSpec{EtcdRef: v1alpha1.LocalRef{Name: "quay"}, IdentityRef: v1alpha1.LocalRef{Name: "identity"}, Schedule: "0 0 1 1 *", Retention: 1},
 	}
+	b.Spec.Keep = &v1alpha1.KeepPolicy{}
 	s.api = fakeapi.NewBuilder(s.api.Scheme()).WithStatusSubresource(b).WithObjects(b,
 		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "identity"}, Data: map[string][]byte{v1alpha1.KeyIdentity: []byte(identity.String())}},
 		&v1alpha1.Etcd{

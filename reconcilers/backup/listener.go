@@ -11,7 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // listener passes the news of a recording on to Kubernetes. It is an engine.Listener.
@@ -38,6 +40,12 @@ func (l *listener) RequestCycle(within time.Duration) {
 // SecondPartIsReady implements engine.Listener.
 func (l *listener) SecondPartIsReady() {
 	l.reconciler.backups.wake(safetyController, client.ObjectKeyFromObject(*l.backup.Load()), 0)
+}
+
+// CurrentKey implements engine.Listener.
+func (l *listener) CurrentKey(ctx context.Context) (*snapshot.Key, error) {
+	keys, err := keyring.OfBackup(ctx, l.reconciler.Live, *l.backup.Load())
+	return keys.Key, err
 }
 
 // ReportGaps sends the event at once. A reconcile's own events are dropped if its status write fails.

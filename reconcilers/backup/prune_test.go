@@ -64,7 +64,7 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := full(t)
-			w.broken["remove"] = c.err
+			w.broken["delete"] = c.err
 			if again := w.reconcile().RequeueAfter; again != time.Minute {
 				t.Errorf("again after %v", again)
 			}
@@ -74,7 +74,7 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 			w.calls = nil
 			w.stays()
 			// After 1, 2 and 4 minutes.
-			if tries := slices.DeleteFunc(slices.Clone(w.calls), func(s string) bool { return s != "remove" }); len(tries) != 3*3 {
+			if tries := slices.DeleteFunc(slices.Clone(w.calls), func(s string) bool { return s != "delete" }); len(tries) != 3*3 {
 				t.Errorf("%d were tried to remove, want %d", len(tries), 3*3)
 			}
 			if all := w.backup().Status.Conditions; len(all) != 2 || !meta.IsStatusConditionTrue(all, "Ready") {
@@ -141,7 +141,7 @@ func TestTakenIsSaidAtOnce(t *testing.T) {
 }
 
 func TestTalosRestoreThatRevertsKeepLeavesAWeek(t *testing.T) {
-	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention, b.Spec.Keep.Daily = 1, 30 })
+	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention, b.Spec.Keep = 1, &v1alpha1.KeepPolicy{Daily: 30} })
 	pass := func(d time.Duration) {
 		w.clock.SetTime(w.clock.Now().Add(d))
 		w.reconcile()
@@ -155,7 +155,7 @@ func TestTalosRestoreThatRevertsKeepLeavesAWeek(t *testing.T) {
 	_, err := w.r.Undo(t.Context(), b, "restore")
 	must(t, err)
 	b = w.backup()
-	b.Spec.Keep = v1alpha1.KeepPolicy{}
+	b.Spec.Keep = &v1alpha1.KeepPolicy{}
 	must(t, w.api.Update(t.Context(), b))
 	if pass(6 * day); !slices.Contains(w.listed(), oldest) {
 		t.Errorf("within a week, only %v are left", w.listed())

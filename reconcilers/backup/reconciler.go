@@ -100,7 +100,11 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	}
 	defer free()
 	h := r.newHost(b, r.backups.ensure(b))
-	again, err := h.state.engine.Run(ctx, h.input())
+	input := h.input()
+	if input.Settings.HasSibling, err = r.hasSibling(ctx, b); err != nil {
+		return reconcile.Result{}, err
+	}
+	again, err := h.state.engine.Run(ctx, input)
 	if apierrors.IsNotFound(err) { // The backup was deleted while a snapshot was taken.
 		return reconcile.Result{RequeueAfter: engine.Soonest}, nil
 	}

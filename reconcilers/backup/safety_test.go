@@ -215,7 +215,7 @@ func TestBackupWithTheSamePrefixKeepsThePartsBeforeTheirRecord(t *testing.T) {
 		w.stopWrites()
 		w.saveSecondPart()
 		w.end()
-		w.lists("104* 103")
+		w.lists("104* 103 100") // The oldest is from before there was a pair, and may be of either.
 	})
 }
 

@@ -51,6 +51,7 @@ func beforeRestore(t *testing.T, continuous *v1alpha1.ContinuousBackup, test fun
 			Namespace: "default", Name: nightly.Name, UID: "b-2", CreationTimestamp: metav1.Now(), Annotations: map[string]string{v1alpha1.AnnotationBackupRequested: "1"},
 		}}
 		b.Spec.EtcdRef.Name, b.Spec.IdentityRef.Name, b.Spec.Schedule, b.Spec.Retention, b.Spec.Continuous = "orders", "identity", "@daily", 1, continuous
+		b.Spec.Keep = &v1alpha1.KeepPolicy{}
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "identity"}, Data: map[string][]byte{v1alpha1.KeyIdentity: []byte(identity.String())}}
 		must(t, errors.Join(w.api.Create(t.Context(), w.etcd), w.api.Create(t.Context(), b), w.api.Create(t.Context(), secret)))
 		w.newManager()

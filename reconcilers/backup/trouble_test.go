@@ -94,8 +94,9 @@ func (w *world) reschedule(schedule string) {
 func TestRestoreHoldsBackups(t *testing.T) {
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
 	w.to(12, 0)
-	w.put("etcd-20300101T000000Z.snapshot.age", "half")
-	w.touch("etcd-20300101T000000Z.snapshot.age", start)
+	const half = "etcd-20300101T000000Z.snapshot.json"
+	w.put(half, w.signed("etcd-20300101T000000Z.snapshot.age"))
+	w.touch(half, start)
 	w.reconcile()
 	w.mark()
 	w.put("etcd-restore.snapshot.age", "pinned")
@@ -105,7 +106,7 @@ func TestRestoreHoldsBackups(t *testing.T) {
 	w.touch("etcd-restore-1a2b.snapshot.age", w.clock.Now().Add(-25*time.Hour))
 	w.reconcile()
 	w.lists(noon)
-	w.stores("etcd-20300101T000000Z.snapshot.age", noon, metaOf(noon), "etcd-restore-1a2b.snapshot.age", "etcd-restore.marker.json", "etcd-restore.snapshot.age")
+	w.stores(half, noon, metaOf(noon), "etcd-restore-1a2b.snapshot.age", "etcd-restore.marker.json", "etcd-restore.snapshot.age")
 	w.is("Reconciling", metav1.ConditionTrue, v1alpha1.ReasonRestoreInProgress,
 		"A restore is in progress (the store contains its marker etcd-restore.marker.json). No snapshots are taken or deleted until the restore ends.")
 	w.unstore("etcd-restore.marker.json")

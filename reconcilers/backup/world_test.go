@@ -117,6 +117,7 @@ func newWorld(t *testing.T, edits ...func(*v1alpha1.TalosEtcdBackup)) *world {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly", UID: "b-1", Generation: 2, CreationTimestamp: metav1.NewTime(start)},
 		Spec:       v1alpha1.TalosEtcdBackupSpec{ClusterRef: v1alpha1.LocalRef{Name: "quay"}, Schedule: "0 * * * *", Retention: 3},
 	}
+	b.Spec.Keep = &v1alpha1.KeepPolicy{}
 	b.Spec.ObjectStore = v1alpha1.ObjectStore{Endpoint: "https://s3.example.com", Bucket: "backups"}
 	for _, edit := range edits {
 		edit(b)

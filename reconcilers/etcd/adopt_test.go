@@ -68,4 +68,7 @@ func TestAdoptedClusterIsRecordedFirst(t *testing.T) {
 	if status := d.etcd().Status; status.ClusterID != "c1" || status.ScaleOperation == nil || d.set().Spec.Replicas == nil || *d.set().Spec.Replicas != 3 {
 		t.Errorf("status %+v", status)
 	}
+	if d.etcd().Status.AutoCompaction == nil {
+		t.Error("the Etcd has lost its default compaction")
+	}
 }

@@ -155,6 +155,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		Clients: recovery.Clients{
 			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
 			Operations: r.newOperations(), KeepVolumes: f.keepVolumes, RetentionError: f.volumes.RetentionError,
+			KeepForAWeek: f.repair.KeepVolume,
 		},
 		Source: source.Source{
 			State: s, Out: out, Memory: &m.recovery.Memory, Surveys: &r.surveys, Live: r.Live, OpenStore: r.Store, Version: r.Version,

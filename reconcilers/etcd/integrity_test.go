@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/member/agent"
 )
 
 // checkInterval is a little longer than the time between two comparisons.
@@ -71,7 +72,7 @@ func TestCorruptMemberIsIsolatedWithoutAutoRepair(t *testing.T) {
 	}
 }
 
-func TestPausedEtcdSaysThatItIsolatesNoMember(t *testing.T) {
+func TestPausedEtcdIsolatesWrongDataAndReplacesNoMember(t *testing.T) {
 	for want, hashes := range map[string][2]uint32{"The data of main-1 is wrong.": {11, 0}, "keep the data of main-1 (kubectl": {11, 22}} {
 		l := settledLife(t, 3)
 		d, check := l.withComparedDatabase(), l.unchanged(0, 1, 2)
@@ -82,7 +83,12 @@ func TestPausedEtcdSaysThatItIsolatesNoMember(t *testing.T) {
 		}
 		l.passFor(3 * checkInterval)
 		check()
-		l.wantStatus(want, "takes no member with wrong data out of the Service", "Unset spec.paused")
+		l.wantStatus(want, "Unset spec.paused")
+		told := one[*corev1.ConfigMap](l.apiStore, "main-guard").Data
+		isIsolated := told[agent.CorruptMembersFile] == rejoin.ID(l.seat(1).ID).String()
+		if isDisputed := hashes[1] != 0; isIsolated == isDisputed || isDisputed && told[agent.JoinHoldFile] == "" {
+			t.Errorf("the agents are told %q", told)
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 // wantAdmitted fails unless the rules let an administrator create the operation now.
 func (l *life) wantAdmitted(op *v1alpha1.EtcdOperation) {
 	l.t.Helper()
+	op.Spec.ClusterID = l.etcd().Status.ClusterID
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(op)
 	noError(l.t, err)
 	content["apiVersion"], content["kind"] = v1alpha1.GroupVersion.String(), "EtcdOperation"

@@ -276,3 +276,13 @@ func TestRebuildOfAnEarlierReleaseFinishes(t *testing.T) {
 	l.reconcileRestore(restoreTakes)
 	l.wantReady()
 }
+
+func TestHealthyRebuildReportsNoLostVolumes(t *testing.T) {
+	l, _ := fromSnapshot(t)
+	for end := l.clock.Now().Add(restoreTakes); l.clock.Now().Before(end); l.pass() {
+		if e := l.etcd(); strings.Contains(edits.Says(e.Status), "ERR_VOLUMES_LOST") || e.Status.RecoveryCommand != "" {
+			l.fatal("a recovery is advised")
+		}
+	}
+	l.wantReady()
+}

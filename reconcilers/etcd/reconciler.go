@@ -111,7 +111,7 @@ func (f *features) steps() []holdableStep {
 		step("record source", f.membership.RecordSource),                  // A join changes what counts as a scale-out.
 		step("record scale operation", f.membership.RecordScaleOperation), // Admission must see it before anything is done.
 		step("adopt cluster", f.adoption.AdoptCluster),                    // The creation has to be recorded first.
-		step("record empty start", f.origin.RecordEmptyStart),             // An adopted cluster is not empty.
+		step("check empty start", f.origin.CheckEmptyStart),               // An adopted cluster is not empty.
 
 		// Observe etcd.
 		step("read members", f.observe.ReadMembers),                       // All later decisions use this list.
@@ -211,8 +211,10 @@ func (f *features) pausedSteps() cycle.Steps {
 		{"replace cluster", f.recovery.ReplaceCluster}, // It refuses operations, so that none starts by surprise later.
 		{"retain volumes", f.volumes.RetainVolumes},
 		{"compare data", f.integrity.CompareData},
+		{"isolate wrong data", f.workload.IsolateWrongData},
 		{"hold drains", f.workload.HoldDrains},
 		{"reserve tainted pods", f.workload.ReserveTaintedPods},
+		{"move leadership", f.integrity.MoveLeadership},
 	}
 }
 

@@ -171,7 +171,12 @@ func TestRetainedVolumeThatDoesNotFitTheStatefulSet(t *testing.T) {
 			}
 			volume.Spec.ClaimRef.UID, l.disks[string(claim.UID)] = claim.UID, data
 			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = false })
-			if l.passFor(2 * time.Minute); !l.quorate() || len(l.etcd().Status.RetainedVolumes) > 0 {
+			for range 8 {
+				if l.pass(); l.etcd().Status.RecoveryCommand != "" {
+					l.fatal("a recovery is advised, although the volume is back")
+				}
+			}
+			if !l.quorate() || len(l.etcd().Status.RetainedVolumes) > 0 {
 				l.fatal("the member has not started with its data")
 			}
 		})

@@ -308,6 +308,7 @@ func TestKubernetesRevertsToTheSeedingOfANewEtcd(t *testing.T) {
 	restore()
 	l.wantHeldFor("remove spec.etcd.restoreFrom")
 	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.RestoreFrom = nil })
+	one[*v1alpha1.EtcdBackup](l.apiStore, "hourly").Status.Conditions = notReady(v1alpha1.ReasonEtcdNotRunning)
 	l.releaseHold()
 	l.wantStatus("spec.storage.adoptClusterID: " + restoredCluster.String())
 }

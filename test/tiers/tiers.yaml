@@ -92,7 +92,13 @@ packages:
 
   - path: test/suites/realtalos
     default: long
-    alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10, TestFirewall: 5, TestReplaceADeadNode: 8, TestRecoverQuorum: 14}
+    alone:
+      TestFirewall: 5
+      TestRecoverQuorum: 14
+      TestReplaceADeadNode: 8
+      TestRestoreErasesNothingUnsaved: 9
+      TestWithDiscovery: 10
+      TestWithoutDiscovery: 20
   - {path: test/suites/kubeadm, default: long, alone: {TestBackUpAndRestoreKubeadm: 9}}
   - {path: test/suites/patroni, default: long, alone: {TestPatroniKeepsItsPrimary: 7}}
   - {path: test/suites/unfamiliar, default: long, alone: {TestUnfamiliarCluster: 7}}
@@ -200,6 +206,7 @@ packages:
       TestLineageOfAResource: 3
       TestLineageOfTheCommand: 2
       TestLostVolumes: 4
+      TestOnlyRequiredSettings: 4
       TestNewSeedsOfExternalClusters: 18
       TestNewSeedsOfTheCommand: 18
       TestSlowWatch: 2

@@ -34,6 +34,7 @@ type runOptions struct {
 	etcd       external.Flags
 	store      cli.StoreFlags
 	policy     backup.Policy
+	keep       v1alpha1.KeepPolicy
 	continuous v1alpha1.ContinuousBackup
 }
 
@@ -65,9 +66,10 @@ func (o *runOptions) addFlags(flags *pflag.FlagSet) {
 
 	flags.StringVar(&o.policy.Schedule, "schedule", "@hourly", "When to take snapshots: five cron fields in UTC, @hourly, @daily or @weekly.")
 	flags.Int32Var(&o.policy.Retention, "retention", 48, "Number of the newest snapshots to keep.")
-	flags.Int32Var(&o.policy.Keep.Daily, "keep-daily", 0, "Also keep the last snapshot of this many days.")
-	flags.Int32Var(&o.policy.Keep.Weekly, "keep-weekly", 0, "Also keep the last snapshot of this many weeks.")
-	flags.Int32Var(&o.policy.Keep.Monthly, "keep-monthly", 0, "Also keep the last snapshot of this many months.")
+	flags.Int32Var(&o.keep.Daily, "keep-daily", 0, "Also keep the last snapshot of this many days. "+
+		"Without any --keep flag or lifecycle rule, 7 daily and 4 weekly snapshots are kept.")
+	flags.Int32Var(&o.keep.Weekly, "keep-weekly", 0, "Also keep the last snapshot of this many weeks.")
+	flags.Int32Var(&o.keep.Monthly, "keep-monthly", 0, "Also keep the last snapshot of this many months.")
 	flags.DurationVar(&o.continuous.Interval.Duration, "interval", v1alpha1.DefaultContinuousInterval,
 		"How often to upload the recorded changes, from 5s to 10m. 0 records nothing.")
 	flags.DurationVar(&o.continuous.Window.Duration, "window", v1alpha1.DefaultContinuousWindow, "How long every moment stays restorable.")
@@ -100,6 +102,11 @@ func (o *runOptions) config(flags *pflag.FlagSet) (c standalone.Config, err erro
 		return c, err
 	}
 	c = standalone.Config{Name: o.name, Writer: o.writer, Policy: o.policy, OverridesRetention: o.overridesRetention, Location: o.store.Location}
+	var keep *v1alpha1.KeepPolicy
+	if slices.ContainsFunc([]string{"keep-daily", "keep-weekly", "keep-monthly"}, flags.Changed) {
+		keep = &o.keep
+	}
+	c.Policy.SetKeep(keep)
 	if !o.once && o.continuous.Interval.Duration > 0 {
 		c.Policy.Continuous = &o.continuous
 	}
@@ -167,9 +174,9 @@ func (o *runOptions) checkPolicy(flags *pflag.FlagSet) error {
 	}
 	return cmp.Or(
 		checkRange("retention", o.policy.Retention, 1, backup.MaxListed),
-		checkRange("keep-daily", o.policy.Keep.Daily, 0, 300),
-		checkRange("keep-weekly", o.policy.Keep.Weekly, 0, 300),
-		checkRange("keep-monthly", o.policy.Keep.Monthly, 0, 300),
+		checkRange("keep-daily", o.keep.Daily, 0, 300),
+		checkRange("keep-weekly", o.keep.Weekly, 0, 300),
+		checkRange("keep-monthly", o.keep.Monthly, 0, 300),
 		checkRange("lifecycle-expiration-days", o.policy.LifecycleExpirationDays, 0, 3660))
 }
 

@@ -26,7 +26,8 @@ the newest snapshot, one of these flags or --snapshot is required.
 
 With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
 from its most up-to-date surviving member. Use --without for each member whose node
-will stay powered off. If that member is unreachable, its PVC is deleted.
+will stay powered off. If that member is unreachable, its PVC is deleted, and its volume
+is retained for a week. The recovery is paused if a backup has later writes.
 
 If the other side of a migration is lost, give its members up with --without-foreign.
 The Etcd's Quorate condition has the complete command.
@@ -72,7 +73,7 @@ func newEtcdCommand(version string) *cobra.Command {
 			return runRestore(cmd, *o)
 		},
 	}
-	o.addFlags(cmd, "backup", "recover-quorum", "without", "override", "follow", "without-undo", "write-stop-deadline")
+	o.addFlags(cmd, "backup", "recover-quorum", "allow-outdated", "without", "override", "follow", "without-undo", "write-stop-deadline")
 	o.addCompletion(cmd, &v1alpha1.EtcdList{}, &v1alpha1.EtcdBackupList{})
 	cmd.Flag("without").Usage = "Name of a member of this Etcd that is permanently lost. Its node must stay powered off. " +
 		"If the member is unreachable, its PVC is deleted. Can be repeated."
@@ -132,7 +133,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	plan, err := operate.PlanEtcd(ctx, kube, e, operate.EtcdRequest{
 		RecoverQuorum: o.recoverQuorum, Backup: l.backup, Snapshot: l.snapshot, Target: l.target, WithoutUndo: l.withoutUndo, Without: o.recoverPart.without,
 		WithoutForeign: o.withoutForeign, AllowUncheckedForeign: o.allowUnchecked, WriteStopDeadline: l.writeStopDeadline,
-		AllowDisablingAuthentication: o.allowDisablingAuthentication,
+		AllowDisablingAuthentication: o.allowDisablingAuthentication, AllowOutdated: o.allowOutdated,
 	})
 	if err != nil {
 		return err

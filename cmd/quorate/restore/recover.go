@@ -88,7 +88,7 @@ func newTalosOfflineCommand(version string) *cobra.Command {
 	o.addFlags(cmd, "bundle", "store", "s3-endpoint", "s3-host-style", "s3-region", "s3-ca", "s3-server-side-encryption", "s3-kms-key-id",
 		"azure-endpoint", "azure-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned", "scratch",
 		"without-undo", "write-stop-deadline", "allow-application-data-loss", "recover-quorum", "survivor", "file", "trust-file",
-		"without-disk", "abandon")
+		"without-disk", "abandon", "allow-outdated")
 	cmd.Flag("snapshot").Usage = "Name of the snapshot to restore or, with --time, --revision or --latest, to start from. " +
 		"Not needed to resume a restore."
 	return cmd
@@ -101,9 +101,9 @@ type recoverOptions struct {
 	nodes, without  []string
 	adoptMarker     bool
 
-	recoverQuorum, trustFile, abandon bool
-	survivor, file                    string
-	withoutDisks                      []string
+	recoverQuorum, allowOutdated, trustFile, abandon bool
+	survivor, file                                   string
+	withoutDisks                                     []string
 }
 
 func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
@@ -184,7 +184,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
 		WriteStopDeadlineSeconds: int32(said.writeStopDeadline.Seconds()), AllowApplicationDataLoss: said.allowApplicationDataLoss,
 		RecoverQuorum: o.recoverQuorum, Survivor: o.survivor, File: o.file, TrustFile: o.trustFile, Abandon: o.abandon,
-		WithoutDisks: o.withoutDisks,
+		WithoutDisks: o.withoutDisks, AllowOutdated: o.allowOutdated,
 
 		Requester: requesterHere(), Quorate: o.version, Now: time.Now, Report: recoverReport(p.Out), Preparing: preparingTo(p.Out),
 	}

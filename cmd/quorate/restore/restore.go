@@ -19,6 +19,7 @@ type options struct {
 	live, recover  bool
 	etcd           string
 	recoverQuorum  bool
+	allowOutdated  bool
 	withoutForeign []v1alpha1.HexID
 	allowUnchecked bool
 	livePart       liveOptions
@@ -82,6 +83,8 @@ func newOptions(version string) *options {
 	o.livePart.version, o.recoverPart.version = version, version
 	o.flags.ClusterName = nil // --cluster is the TalosCluster
 	o.restoreFlags.BoolVar(&o.recoverQuorum, "recover-quorum", false, "Rebuild the cluster from the most up-to-date surviving member instead of a snapshot.")
+	o.restoreFlags.BoolVar(&o.allowOutdated, "allow-outdated", false,
+		"With --recover-quorum, give up the writes that the backup has and the surviving member lacks.")
 	o.livePart.addFlags(o.restoreFlags)
 	o.recoverPart.addFlags(o.restoreFlags)
 	o.target.AddFlags(o.restoreFlags)
@@ -114,6 +117,9 @@ func runRestore(cmd *cobra.Command, o options) (err error) {
 	if cmd.Flags().Changed("write-stop-deadline") && !isInRange {
 		return cli.UsageError(errors.New("--write-stop-deadline must be between 30s and 24h"))
 	}
+	if o.allowOutdated && !o.recoverQuorum {
+		return cli.UsageError(errors.New("--allow-outdated requires --recover-quorum"))
+	}
 	p := cli.NewPerson(cmd.InOrStdin(), cmd.ErrOrStderr())
 	if o.etcd != "" {
 		return runEtcd(cmd.Context(), o, p, cmd.OutOrStdout())
@@ -122,7 +128,7 @@ func runRestore(cmd *cobra.Command, o options) (err error) {
 		return cli.UsageError(errWhichRestore)
 	}
 	if o.recover {
-		o.recoverPart.recoverQuorum = o.recoverQuorum
+		o.recoverPart.recoverQuorum, o.recoverPart.allowOutdated = o.recoverQuorum, o.allowOutdated
 		return runRecover(cmd, o.recoverPart, o.livePart, p, o.output)
 	}
 	return runLive(cmd, o.flags, o.livePart, p, o.output)

@@ -173,12 +173,12 @@ func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
 
 	parent := NewCommand("")
 	for line, own := range map[string]string{
-		"etcd orders": "backup recover-quorum without override follow" + shared + connection,
+		"etcd orders": "backup recover-quorum allow-outdated without override follow" + shared + connection,
 		"talos": "backup override follow allow-unsigned allow-unconditional-store allow-application-data-loss " +
 			"installation" + shared + connection,
 		"talos-offline": "bundle scratch store s3-endpoint s3-host-style s3-region s3-ca s3-server-side-encryption s3-kms-key-id " +
 			"azure-endpoint azure-ca node-endpoint recover-quorum without adopt-marker allow-unsigned allow-application-data-loss " +
-			"abandon file survivor trust-file without-disk" + shared,
+			"abandon allow-outdated file survivor trust-file without-disk" + shared,
 	} {
 		cmd, _, err := parent.Find(strings.Fields(line))
 		check(t, err)

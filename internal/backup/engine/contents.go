@@ -56,12 +56,14 @@ func (c *contents) refresh(ctx context.Context) error {
 	}
 	if !c.settings.Lifecycle().IsSet() { // The bucket's rule would not respect keptUntil.
 		c.memory.seen = catalog.NotePutBack(c.memory.seen, c.out.Taken, now)
-		if c.settings.Writer != nil {
+		if c.settings.IsCommand {
 			catalog.NoteLateArrivals(now)
 		}
 	}
-	if c.settings.Writer != nil {
-		catalog.NoteOtherCommands(*c.settings.Writer, c.settings.OverridesRetention)
+	if c.settings.IsCommand {
+		catalog.NoteOtherCommands(c.settings.Writer, c.settings.Policy, c.settings.OverridesRetention)
+	} else {
+		catalog.NoteOtherResources(c.settings.Writer, c.settings.HasSibling)
 	}
 	catalog = catalog.SeenBy(viewpoint, now)
 	c.catalog = &catalog
@@ -103,6 +105,8 @@ func (c *contents) findVanished() {
 		return
 	}
 	known, now := append(c.status.AllSnapshots(), c.memory.unlisted...), c.env.Clock.Now()
+	isUnknown := c.settings.HasSibling && c.memory.ofSibling == nil // After a restart, nothing says whose a missing snapshot was.
+	known = slices.DeleteFunc(known, func(s v1alpha1.Snapshot) bool { return isUnknown || c.memory.ofSibling[s.Name] })
 	c.out.Vanished = c.catalog.Vanished(known, c.settings.Policy, now)
 	c.out.Remaining = c.catalog.Newest(now)
 }
@@ -123,7 +127,12 @@ func (c *contents) recallAnswer() {
 func (c *contents) updateStatus() {
 	s, now := c.status, c.env.Clock.Now()
 	fitting, unlisted := c.catalog.FitStatus(c.settings.Policy, now)
-	c.memory.unlisted = unlisted
+	c.memory.unlisted, c.memory.ofSibling = unlisted, map[string]bool{}
+	for _, e := range c.catalog.Taken {
+		if c.settings.HasSibling && e.IsOfOtherWriter && e.Writer != nil {
+			c.memory.ofSibling[e.Name] = true
+		}
+	}
 	s.Snapshots, s.OtherSnapshots, s.EarlierEtcds = fitting.StatusSnapshots(), c.catalog.StatusOtherSnapshots(), c.out.EarlierEtcds
 	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
 		s.SignedSince = new(metav1.NewTime(now))
@@ -140,7 +149,8 @@ func (c *contents) report(ctx context.Context, hasListedSegments bool) error {
 	if c.catalog != nil {
 		c.updateStatus()
 	}
-	out.Catalog, out.RetryAt = c.catalog, c.memory.snapshots.Until()
+	cluster, _ := c.source.Cluster()
+	out.Catalog, out.RetryAt, out.HasV2Keys = c.catalog, c.memory.snapshots.Until(), cluster.HasV2Keys
 	out.DeletionFailure = cmp.Or(c.memory.pruning.problem, c.memory.partDeletions.problem)
 	out.AgainWithin(RelistEvery)
 	if next := out.ExpectedSnapshot(); !next.IsZero() {

@@ -122,7 +122,10 @@ func (c *continuous) record(ctx context.Context) error {
 		return nil
 	}
 	cluster, _ := c.source.Cluster()
-	r.locked(func() { r.noteMismatch(cluster.Mismatch) })
+	r.locked(func() {
+		r.noteMismatch(cluster.Mismatch)
+		r.isClusterDown = false
+	})
 	switch {
 	case !c.wantsRecorder(), c.isOutdated:
 	case cluster.IsDisputed:
@@ -160,7 +163,7 @@ func (c *continuous) startRecorder(ctx context.Context, cluster Cluster) Problem
 		HasUniqueID: cluster.Source.EtcdUID != "" && !cluster.IsExternal,
 		// Only the command compresses its segments. A restore can bring back a manager of release 0.5, which would not see a
 		// resource's compressed segments, and would prune the snapshots that they need. No manager prunes the command's backups.
-		Compress: c.settings.Compresses() && c.settings.Writer != nil,
+		Compress: c.settings.Compresses() && c.settings.IsCommand,
 	}
 	x := c.list(ctx, recorder.State{}, false)
 	if x == nil {
@@ -212,6 +215,12 @@ func (c *continuous) holdRecording(ctx context.Context) error {
 	isOutage := slices.Contains([]string{v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable,
 		v1alpha1.ReasonClusterUnavailable}, c.out.Problem.Reason)
 	if c.observed && exists && isOutage && r.current() != nil {
+		r.locked(func() {
+			r.isClusterDown = c.out.Problem.Reason == v1alpha1.ReasonClusterUnavailable && !c.out.Problem.Stalls
+		})
+		if s, catalog := r.state().survey, c.contents.catalog; s != nil && s.base != nil && catalog != nil && !catalog.HasName(s.base.Name) {
+			c.list(ctx, s.seen, false) // The status must not keep the range that has lost its base.
+		}
 		return nil
 	}
 	// Listing again gives the status the last upload. Nothing changes after that.

@@ -46,6 +46,7 @@ func (e *Engine) Run(ctx context.Context, in Input) (time.Duration, error) {
 	}
 	c.out.IsFinal = true
 	err = run(ctx, step{"hold", c.continuous.holdRecording}, step{"report", c.report})
+	e.watch(c.promise())
 	return c.out.again, err
 }
 

@@ -178,7 +178,7 @@ func TestRetryReportsAnUnreachableStoreBeforeItsDeadline(t *testing.T) {
 }
 
 func TestCommandTakesAMissedSnapshotAtItsStart(t *testing.T) {
-	s := Settings{Policy: backup.Policy{Schedule: "@hourly"}, Created: start, Writer: &snapshot.Writer{}}
+	s := Settings{Policy: backup.Policy{Schedule: "@hourly"}, Created: start, IsCommand: true}
 	for last, isDue := range map[time.Time]bool{{}: true, start.Add(-time.Hour): true, start.Add(-time.Minute): false} {
 		if next, err := s.nextScheduled(last); err != nil || next.After(start) == isDue {
 			t.Errorf("after a snapshot at %s, the next one is due at %s, %v", last, next, err)

@@ -22,6 +22,9 @@ type Engine struct {
 
 	mu        sync.Mutex
 	recording *recording
+	// promised is the last cycle's promise, which nextCheck checks. Both may be nil.
+	promised  *promise
+	nextCheck *time.Timer
 	isClosed  bool
 }
 
@@ -32,6 +35,8 @@ type memory struct {
 	retries                requestedRetries
 	// unlisted are the snapshots for which the status has no room.
 	unlisted []v1alpha1.Snapshot
+	// ofSibling names the listed snapshots that another resource prunes.
+	ofSibling map[string]bool
 	// seen is nil until the store was listed.
 	seen *backup.Seen
 	// isStoreUnread is set if the store could not be read since the settings changed.
@@ -47,6 +52,7 @@ func (e *Engine) Close() {
 	e.isClosed = true
 	r := e.recording
 	e.mu.Unlock()
+	e.watch(nil)
 	if r != nil {
 		r.stop(true)
 	}

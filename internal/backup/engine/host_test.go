@@ -171,6 +171,8 @@ func (h *testHost) Inspect(context.Context, string) (snapshot.Inspection, error)
 	return snapshot.Inspection{Revision: h.cluster.Revision, Compacted: h.cluster.Revision, Size: size, Sum: sum}, err
 }
 
+func (h *testHost) CurrentKey(context.Context) (*snapshot.Key, error) { return h.cluster.key, nil }
+
 func (*testHost) WatchForWork() func(context.Context) bool {
 	return func(context.Context) bool { return false }
 }

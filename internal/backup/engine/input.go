@@ -59,10 +59,13 @@ type Settings struct {
 	// Generation changes with the settings. The schedule begins at Created.
 	Generation int64
 	Created    time.Time
-	// Writer is set if a restart loses the status. Only the store then tells which snapshots are the backup's own, when one is due,
+	// Writer tells the backup's snapshots from those of other backups with the same name and keys.
+	Writer string
+	// IsCommand is set if a restart loses the status. Only the store then tells which snapshots are the backup's own, when one is due,
 	// and which were put back. OverridesRetention includes those that the writer has taken with another policy.
-	Writer             *snapshot.Writer
-	OverridesRetention bool
+	IsCommand, OverridesRetention bool
+	// HasSibling is set if another resource backs up the same cluster into the same place.
+	HasSibling bool
 	// Request asks for a snapshot, unless the status has it as ObservedBackupRequest.
 	Request string
 	// Store describes the store in messages. A change of Destination, such as another prefix, restarts the recorder.
@@ -88,7 +91,7 @@ type Host interface {
 	WatchForWork() func(context.Context) bool
 }
 
-// Listener gets the news of a recording, also between cycles and concurrently with them.
+// Listener gets the news of a recording and of the store, also between cycles and concurrently with them.
 type Listener interface {
 	// RequestCycle asks for a Run within a time.
 	RequestCycle(within time.Duration)
@@ -98,6 +101,8 @@ type Listener interface {
 	ReportGaps(reason, action string, gaps int, text string)
 	// SecondPartIsReady is called when Engine.SecondPart has a new result.
 	SecondPartIsReady()
+	// CurrentKey returns the key that a cycle would use now.
+	CurrentKey(context.Context) (*snapshot.Key, error)
 }
 
 // Source is the cluster that is backed up. It may also be an Operator.
@@ -136,6 +141,8 @@ type Cluster struct {
 	Mismatch time.Time
 	// ForbidsDeletions is set if the last CheckAvailable has found a restore's marker that cannot be verified.
 	ForbidsDeletions bool
+	// HasV2Keys is set if the cluster may have keys in etcd's v2 store, which no snapshot contains.
+	HasV2Keys bool
 
 	// The fields below are those of recorder.Config.
 	Members     func(context.Context) ([]recorder.Source, error)

@@ -90,6 +90,8 @@ type Outcome struct {
 	Remaining *backup.Entry
 	// EarlierEtcds is that of the status, which an older CRD drops at each write.
 	EarlierEtcds []v1alpha1.EarlierEtcd
+	// HasV2Keys is that of the Cluster.
+	HasV2Keys bool
 
 	// Taken names the snapshot of this cycle. IsRequested is set if Settings.Request has made a snapshot due.
 	Taken       string

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -164,16 +165,23 @@ func (c *pruner) apply(ctx context.Context, plan backup.PrunePlan, pinned map[st
 	return gone, cmp.Or(errs...) // A bucket that refuses deletions gives the same error for each.
 }
 
-// deleteSnapshot begins with the metadata, so that a snapshot without data is never listed. Of a snapshot in parts, it
+// deleteSnapshot begins with the data, because data that is left without its metadata is never pruned. Of a snapshot in parts, it
 // deletes only the record. The next cycle finds the parts unused.
 func deleteSnapshot(ctx context.Context, r changes.Archive, e backup.Entry, records []changes.Parts) (isGone bool, _ error) {
 	if i := slices.IndexFunc(records, func(record changes.Parts) bool { return record.Name == e.Name }); i >= 0 {
 		return true, r.DeleteRecord(ctx, records[i])
 	}
-	if err := r.Store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version); err != nil {
+	// A listing may spell a version differently, or round a time.
+	switch now, err := r.Store.Stat(ctx, e.MetaObject.Name); {
+	case err != nil && !errors.Is(err, store.ErrNotFound):
+		return false, err
+	case err == nil && now.Modified.Sub(e.MetaObject.Modified) > time.Second:
+		return false, fmt.Errorf("%s: %w", e.MetaObject.Name, store.ErrChanged)
+	}
+	if err := r.Store.Delete(ctx, e.Name); err != nil {
 		return false, err
 	}
-	return true, r.Store.Delete(ctx, e.Name)
+	return true, r.Store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)
 }
 
 // expireChanges deletes the segments outside the window, and reports whether snapshots may now be deleted.

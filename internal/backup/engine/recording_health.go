@@ -36,6 +36,8 @@ type recordingState struct {
 	key   string
 	// held is why nothing is recorded, or the zero value.
 	held Problem
+	// isClusterDown is set if the last cycle has found no member that serves.
+	isClusterDown bool
 	// survey is nil until the store was listed.
 	survey *survey
 	// startingUntil is when a new recorder that has stored nothing becomes late.
@@ -164,6 +166,8 @@ func (r recordingState) diagnose(now time.Time) Problem {
 		return Problem{Reason: ReasonStarting, Text: "The recording is starting, and waits for etcd."}
 	case mayHaveStopped && r.WatchError != nil:
 		return diagnoseWatch(r.WatchError, r.names)
+	case r.isClusterDown:
+		return Problem{Reason: v1alpha1.ReasonWatchFailed, Text: "The recording is waiting for etcd, because no member can be used. " + Retrying}
 	case isAhead:
 		return Problem{Reason: changes.ReasonClockSetBack}.With(v1alpha1.Problem{
 			Cause: "The " + r.names.Process + "'s clock was set back.",

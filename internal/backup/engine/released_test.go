@@ -102,8 +102,8 @@ func (c releasedCase) run(t *testing.T) string {
 	clock.SetTime(now)
 	h, before := newTestHost(t, s, cluster, releasedPolicies[c.policy]), slices.Sorted(maps.Keys(s.All()))
 	defer h.engine.Close()
-	h.Inspector = &snapshot.Worker{}
-	for range 2 { // The second cycle deletes what the first one has made unnecessary.
+	h.Inspector, h.Settings.Created = &snapshot.Worker{}, now.Add(time.Hour) // No snapshot is due.
+	for range 2 {                                                            // The second cycle deletes what the first one has made unnecessary.
 		noError(t, h.runCycle(t.Context()))
 	}
 	return describeResult(h.Status, slices.DeleteFunc(before, s.Has))

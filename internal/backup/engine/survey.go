@@ -161,7 +161,11 @@ func (c *continuous) warnOfProblems(all []changes.Problem) {
 		return
 	}
 	r.problem = all[0].Message
-	c.warnOfDamage("Reconcile", "Some recorded changes cannot be restored: "+r.problem+". Check the bucket's lifecycle rules and who has write access.")
+	remedy := "Check the bucket's lifecycle rules and who has write access."
+	if len(c.contents.catalog.Untrusted) > 0 {
+		remedy = "Some snapshots cannot be verified either, so the backup's key may have been replaced. If so, put the earlier key back."
+	}
+	c.warnOfDamage("Reconcile", "Some recorded changes cannot be restored: "+r.problem+". "+remedy)
 }
 
 func (c *continuous) warnOfDamage(action, text string) {

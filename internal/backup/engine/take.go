@@ -79,15 +79,19 @@ func (c *taker) decide(context.Context) error {
 	return nil
 }
 
-// nextScheduled takes the time of the last snapshot, or zero.
+// firstBaseTime is how long a new continuous backup's first snapshot waits for the watch, which has to begin before its base.
+const firstBaseTime = time.Minute
+
+// nextScheduled takes the time of the last snapshot, or zero. A new backup's first snapshot is due at once.
 func (s *Settings) nextScheduled(last time.Time) (time.Time, error) {
+	next, err := snapshot.Due(s.Schedule, cmp.Or(last, s.Created))
 	switch {
-	case s.Writer == nil:
-		last = timeline.Later(last, s.Created)
-	case last.IsZero():
-		return s.Created, nil
+	case !last.IsZero() && (s.IsCommand || !last.Before(s.Created.Truncate(time.Second))):
+		return next, err
+	case s.Continuous != nil && !s.IsCommand:
+		return s.Created.Add(firstBaseTime), err
 	}
-	return snapshot.Due(s.Schedule, last)
+	return s.Created, err
 }
 
 // additionalSnapshot returns why a snapshot is needed that displaces no other, and when it may be taken.
@@ -240,7 +244,9 @@ func (c *taker) takeSnapshot(ctx context.Context) (_ snapshot.Meta, err error) {
 	if last := c.memory.lastTaken; last != nil {
 		a.Recording.LastTaken = last.Name
 	}
-	a.Meta.Writer = c.settings.Writer
+	if c.settings.IsCommand || c.settings.HasSibling { // Any other resource can be renamed, and still prunes its snapshots.
+		a.Meta.Writer = c.settings.Policy.Writer(c.settings.Writer)
+	}
 	// The restore of a control plane can bring back an older manager, which must be able to undo it.
 	undoesTalosRestore := c.env.Pool == snapshot.Talos && c.due.kind == snapshot.KindSafety
 	a.Meta.Compressed = c.settings.Compresses() && !undoesTalosRestore

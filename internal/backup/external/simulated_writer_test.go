@@ -67,7 +67,7 @@ func (s *simulation) newSite(name string) *site {
 		Source:   w, Host: w, Listener: w, Status: &engine.Status{}, Saved: &engine.Status{},
 	}
 	if s.kind == command {
-		w.input.Settings.Writer = s.policy.Writer(name)
+		w.input.Settings.Writer, w.input.Settings.IsCommand = name, true
 	}
 	w.restart()
 	return w
@@ -220,6 +220,8 @@ func (w *site) SaveStatus(context.Context) error {
 func (w *site) Report(ctx context.Context, _ *engine.Outcome) error { return w.SaveStatus(ctx) }
 
 func (w *site) ReportGaps(_, _ string, _ int, text string) { w.input.Log.Info(text) }
+
+func (w *site) CurrentKey(context.Context) (*snapshot.Key, error) { return w.key, nil }
 
 func (*site) WatchForWork() func(context.Context) bool {
 	return func(context.Context) bool { return false }

@@ -15,6 +15,7 @@ import (
 	"github.com/go-logr/logr/funcr"
 	"k8s.io/utils/clock"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -119,16 +120,11 @@ func simulate(t *testing.T, seed uint64, key *snapshot.Key, scratch string) {
 	if pick(s, true, true, true, false) {
 		s.policy.Continuous = continuousEvery(5*time.Second, pick(s, time.Minute, time.Hour))
 	}
-	original := s.newSite("original")
-	s.sites = []*site{original}
-	defer func() {
-		for _, w := range s.sites {
-			w.engine.Close()
-		}
-	}()
-	s.attach(original, &disk{head: s.truth.states[0], term: 2, index: 4}, pick(s, 0, 3, 20))
-	original.requestSnapshot()
-	s.pass(2 * time.Second)
+	if seed%7 == 0 && !slices.Contains(slices.Concat(rareHistories, rareOutages), int(seed)) {
+		s.policy = s.defaultPolicy()
+	}
+	defer s.close()
+	s.begin(pick(s, 0, 3, 20))
 	isOrdinary := pick(s, true, false, false, false)
 	// The outages have a generator of their own, so that they change no other step of a history.
 	outages, hasOutages := rand.New(rand.NewPCG(seed, 1)), seed%10 == 0 || slices.Contains(rareOutages, int(seed))
@@ -141,6 +137,64 @@ func simulate(t *testing.T, seed uint64, key *snapshot.Key, scratch string) {
 		s.checkPromises()
 	}
 	s.settle()
+}
+
+// defaultPolicy is that of a backup with only the required fields or flags.
+func (s *simulation) defaultPolicy() backup.Policy {
+	p := backup.Policy{Schedule: "@hourly", Retention: 48}
+	if p.SetKeep(nil); s.kind == command {
+		p.Continuous = &v1alpha1.ContinuousBackup{}
+	}
+	return p
+}
+
+// begin starts the original after some writes, and takes its first snapshot.
+func (s *simulation) begin(writes int) {
+	original := s.newSite("original")
+	s.sites = []*site{original}
+	s.attach(original, &disk{head: s.truth.states[0], term: 2, index: 4}, writes)
+	original.requestSnapshot()
+	s.pass(2 * time.Second)
+}
+
+func (s *simulation) close() {
+	for _, w := range s.sites {
+		w.engine.Close()
+	}
+}
+
+func TestDataSurvivesAMassDeletionAndAWeekOfHourlySnapshots(t *testing.T) {
+	for name, kind := range map[string]writerKind{"command": command, "resource": resource, "Talos": talos} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSimulation(t, uint64(kind), sample.Key("simulation"), t.TempDir())
+				s.policy = s.defaultPolicy()
+				defer s.close()
+				s.begin(200)
+				w := s.sites[0]
+				passHours := func(hours, writes int) {
+					for range hours {
+						s.write(w, writes)
+						w.offset.Add(int64(time.Hour))
+						w.RequestCycle(0)
+						s.pass(12 * time.Second)
+					}
+				}
+				passHours(3, 1) // That is not the last snapshot of a day.
+				before := w.run.head
+				s.truth.change(func() {
+					w.run.head, w.run.index = s.truth.add(state{revision: before.revision + 1, parent: before}), w.run.index+1
+				})
+				passHours(7*24, 2)
+				if _, got, err := s.restore(v1alpha1.RestoreTarget{Revision: before.revision}); got != before {
+					t.Errorf("got %v, %v; want %s", got, err, before)
+				}
+				if listed := len(w.input.Status.Snapshots); listed < 48 || listed > 80 {
+					t.Errorf("%d snapshots are left", listed)
+				}
+			})
+		})
+	}
 }
 
 func (s *simulation) logf(format string, args ...any) {

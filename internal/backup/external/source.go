@@ -47,9 +47,6 @@ func (c Source) MemberURLs() []string { return slices.Clone(c.cluster.confirmed)
 // Since returns when the current history was first seen.
 func (c Source) Since() time.Time { return c.cluster.history.Since }
 
-// emptiedFactor allows for the keys that clients write again at once after all were deleted.
-const emptiedFactor = 10
-
 // CheckAvailable implements engine.Source.
 func (c Source) CheckAvailable(context.Context) error {
 	switch failure := c.cluster.failure; {
@@ -91,13 +88,9 @@ func (c Source) Members(_ context.Context, meta *snapshot.Meta) (all []stored.So
 	return all, nil
 }
 
-// Pinned returns the snapshots from before nearly all keys were deleted.
-func (c Source) Pinned(_ context.Context, catalog *backup.Catalog) (map[string]bool, error) {
-	names := map[string]bool{}
-	for _, e := range catalog.Taken {
-		names[e.Name] = e.Keys > emptiedFactor*catalog.Taken[0].Keys
-	}
-	return names, nil
+// Pinned returns nothing, because no operation restores an external cluster.
+func (Source) Pinned(context.Context, *backup.Catalog) (map[string]bool, error) {
+	return map[string]bool{}, nil
 }
 
 // Cluster implements engine.Source.
@@ -108,8 +101,8 @@ func (c Source) Cluster() (engine.Cluster, bool) {
 	}
 	described := engine.Cluster{
 		Source: changes.Source{EtcdUID: h.id, EtcdClusterID: string(etcd.FormatID(h.clusterID))}, Identity: h.id, IsExternal: true,
-		IsConfirmed: c.cluster.failure == nil && len(c.cluster.usable) > 0,
-		Quota:       max(engine.DefaultQuota, c.cluster.quota), Mismatch: c.cluster.corruptAt.Truncate(time.Second),
+		IsConfirmed: c.cluster.failure == nil && len(c.cluster.usable) > 0, HasV2Keys: c.cluster.hasV2Keys,
+		Quota: max(engine.DefaultQuota, c.cluster.quota), Mismatch: c.cluster.corruptAt.Truncate(time.Second),
 	}
 	described.OnReplaced = func() {
 		t.update(func(s *tracked) { s.history.isContradicted = s.history.isContradicted || s.history.id == h.id })
@@ -158,4 +151,17 @@ func (c Source) OutdatedProblem() v1alpha1.Problem {
 		}
 	}
 	return v1alpha1.Problem{}
+}
+
+// UnreachableProblem names the endpoints that have failed while others respond, or is zero.
+func (c Source) UnreachableProblem() v1alpha1.Problem {
+	s := c.cluster
+	if s.failure != nil || s.hasLeftEndpoints || len(s.silent) == 0 { // Ready and OutdatedProblem report the first two.
+		return v1alpha1.Problem{}
+	}
+	return v1alpha1.Problem{
+		Cause: "No healthy member responds at " + conditions.List(s.silent, maxNamed) + ".",
+		Risk:  "Backups continue, but the cluster may lose its quorum with the next failure.",
+		Steps: conditions.Do("Repair the member. If it was removed, remove its URL from " + s.credentials.names().endpoints),
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/uuid"
@@ -36,6 +37,8 @@ type Tracker struct {
 	surveying sync.Mutex
 	mu        sync.Mutex
 	state     tracked
+	// refreshes counts the calls of Refresh.
+	refreshes atomic.Uint32
 }
 
 // Known is what an earlier process has left. Any field may be empty.
@@ -88,19 +91,20 @@ type tracked struct {
 
 	// failure is set if no member of the history has responded.
 	failure error
-	// strangers are the endpoints at which another cluster has responded.
-	strangers []string
+	// strangers are the endpoints at which another cluster has responded, and silent those that have failed.
+	strangers, silent []string
 	// hasLeftEndpoints is set if no endpoint belongs to a member any more.
 	hasLeftEndpoints bool
 	// isComplete is set if every member has responded at an endpoint.
 	isComplete bool
 	isCorrupt  bool
+	hasV2Keys  bool
 	quota      int64
 }
 
 // outline changes whenever a cycle has something to do.
 func (s tracked) outline() string {
-	return fmt.Sprint(s.history.id, s.memberURLs, s.confirmed, s.failure == nil, s.strangers, s.hasLeftEndpoints, s.isCorrupt)
+	return fmt.Sprint(s.history.id, s.memberURLs, s.confirmed, s.failure == nil, s.strangers, s.silent, s.hasLeftEndpoints, s.isCorrupt)
 }
 
 func (s tracked) options(url string) etcd.Options {
@@ -124,8 +128,11 @@ func (s tracked) after(all []response, known history, newID string, now time.Tim
 
 	var members []response
 	var failures []error
-	s.strangers = nil
+	s.strangers, s.silent = nil, nil
 	for _, r := range all {
+		if r.err != nil && r.isInSpec {
+			s.silent = append(s.silent, r.url)
+		}
 		if r.err == nil {
 			r.err = belongs(r.Progress)
 			if r.err != nil && r.isInSpec {
@@ -153,6 +160,7 @@ func (s tracked) after(all []response, known history, newID string, now time.Tim
 
 func (s tracked) withMembers(members []response) tracked {
 	s.failure, s.isCorrupt, s.quota = nil, members[0].IsCorrupt, members[0].Quota
+	s.hasV2Keys = slices.ContainsFunc(members, func(m response) bool { return m.HasV2Keys })
 	s.memberURLs = voterURLs(members[0].Members, s.endpoints[0])
 	s.hasLeftEndpoints = !members[0].isInSpec && !slices.ContainsFunc(s.endpoints, func(url string) bool { return slices.Contains(s.memberURLs, url) })
 
@@ -167,7 +175,7 @@ func (s tracked) withMembers(members []response) tracked {
 		}
 	}
 	s.responding, s.hasOneMember = slices.Concat(followers, leader), len(members[0].Members) == 1
-	s.isComplete = members[0].isInSpec && len(responded) == len(members[0].Members) && len(s.strangers) == 0
+	s.isComplete = members[0].isInSpec && len(responded) == len(members[0].Members) && len(s.strangers)+len(s.silent) == 0
 	return s.withConfirmed(s.confirmed)
 }
 
@@ -222,11 +230,12 @@ func (t *Tracker) askAll(ctx context.Context, s tracked, urls []string) []respon
 	return all
 }
 
-// Refresh asks only one member if all are at the endpoints, and nothing has changed. It reports whether a cycle is needed.
+// Refresh asks only one member, in turn, if all are at the endpoints, and nothing has changed. It reports whether a cycle is needed.
 func (t *Tracker) Refresh(ctx context.Context) bool {
 	before := t.get()
 	if before.isComplete {
-		p, err := t.verify(ctx, before.history.id, before.usable[0])
+		turn := (t.refreshes.Add(1) - 1) % uint32(len(before.responding))
+		p, err := t.verify(ctx, before.history.id, before.responding[turn])
 		if err == nil && p.IsCorrupt == before.isCorrupt && slices.Equal(voterURLs(p.Members, before.endpoints[0]), before.memberURLs) {
 			return false
 		}

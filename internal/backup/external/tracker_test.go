@@ -180,3 +180,25 @@ func TestRecordingLearnsOfTheQuotaAndOfCorruption(t *testing.T) {
 		t.Errorf("the last mismatch is at %s, and the quota is %d", w.Mismatch, w.Quota)
 	}
 }
+
+func TestMemberThatIsGoneIsReported(t *testing.T) {
+	c := newOutsideCluster(1)
+	network, isGone := hosts{"a": c, "b": c, "c": c}, false
+	following := network.track(t, "a", "b", "c")
+	following.read = func(ctx context.Context, o etcd.Options) (etcd.Progress, error) {
+		if isGone && o.Endpoints[0] == urlsAt("c")[0] {
+			return etcd.Progress{}, etcd.ErrUnreached
+		}
+		return network.read(ctx, o)
+	}
+	for _, isGone = range []bool{true, false} {
+		hasChanged := false
+		for range network {
+			hasChanged = following.Refresh(t.Context()) || hasChanged
+		}
+		got := Source{cluster: following.get()}.UnreachableProblem().Cause
+		if !hasChanged || strings.Contains(got, "http://c:2379") != isGone {
+			t.Errorf("gone: %t, but a cycle is needed: %t, and the problem is %q", isGone, hasChanged, got)
+		}
+	}
+}

@@ -24,7 +24,12 @@ const (
 func (c *summary) reportAlterations() {
 	all := &c.Status.Conditions
 	if c.out.Catalog != nil {
-		SetChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, c.untrustedProblem(c.out.Catalog.Untrusted))
+		if untrusted := c.untrustedProblem(c.out.Catalog.Untrusted); untrusted.Cause != "" {
+			SetChangedInStore(c, v1alpha1.ConditionSnapshotsUnproved, untrusted)
+		} else {
+			unattributed := unattributedProblem(c.out.Catalog.Unattributed(c.Clock.Now()))
+			SetWarning(c, v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ReasonMetadataMissing, unattributed)
+		}
 		copied := c.copyProblem(c.out.Catalog.ActiveCopy(c.Clock.Now()))
 		SetWarning(c, v1alpha1.ConditionConcurrentHistory, v1alpha1.ReasonChangedInStore, copied)
 	}
@@ -71,6 +76,18 @@ func (c *summary) untrustedProblem(all []backup.Untrusted) v1alpha1.Problem {
 	}
 	p.Steps = append(p.Steps, conditions.Do("Otherwise, check who has write access to the store and delete them")...)
 	return p
+}
+
+func unattributedProblem(names []string) v1alpha1.Problem {
+	if len(names) == 0 {
+		return v1alpha1.Problem{}
+	}
+	return v1alpha1.Problem{
+		Cause:  "The store contains snapshots without metadata, which Quorate does not list, count or delete",
+		Detail: conditions.List(names, maxNamed),
+		Steps: conditions.Do("If you need one, put its .snapshot.json back, or decrypt it with age -d",
+			"Otherwise, delete them. A backup that is killed during a snapshot can leave one behind"),
+	}
 }
 
 func vanishedProblem(names []string, left *backup.Entry) v1alpha1.Problem {

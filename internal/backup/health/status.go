@@ -56,6 +56,12 @@ func (c *summary) setReady() {
 			text = "The store has only imported or derived snapshots."
 		}
 		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNoSnapshot, text+c.nextText())
+	case c.out.HasV2Keys:
+		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonV2KeysLeftOut, c.Explain(v1alpha1.Problem{
+			Cause: "Snapshots are taken, but etcd runs with --enable-v2, and may have keys in its v2 store.",
+			Risk:  "No snapshot contains those keys, so a restore loses them.",
+			Steps: conditions.Do("Move the keys that you need to the v3 API. Then delete the others, or restart etcd without --enable-v2"),
+		}))
 	default:
 		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved,
 			c.newest()+c.nextText()+earlierText(c.Kind, c.out.EarlierEtcds, c.out.Catalog.Taken[0].Meta))

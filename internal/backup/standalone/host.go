@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/health"
 	"github.com/quorate/quorate/internal/backup/setting"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 const (
@@ -103,6 +104,7 @@ func (r *runner) reportSource(catalog *backup.Catalog) {
 	set := func(kind string, p v1alpha1.Problem) { health.SetWarning(conditionsOf{r.input.Status}, kind, kind, p) }
 	set(v1alpha1.ConditionCertificateExpiring, r.config.Credentials.ExpiryProblem("", time.Now()))
 	set(v1alpha1.ConditionEndpointsOutdated, r.OutdatedProblem())
+	set(v1alpha1.ConditionMemberUnreachable, r.UnreachableProblem())
 	set(v1alpha1.ConditionClusterReplaced, replaced)
 }
 
@@ -144,3 +146,6 @@ func (r *runner) ReportGaps(reason, _ string, gaps int, text string) {
 
 // SecondPartIsReady implements engine.Listener. No restore asks this backup for a safety snapshot.
 func (*runner) SecondPartIsReady() {}
+
+// CurrentKey implements engine.Listener. The command reads its key only once.
+func (r *runner) CurrentKey(context.Context) (*snapshot.Key, error) { return r.config.Key, nil }

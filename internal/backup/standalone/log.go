@@ -38,6 +38,7 @@ var warnings = []string{
 	v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionSnapshotsVanished, v1alpha1.ConditionSnapshotsExpiring,
 	v1alpha1.ConditionConcurrentHistory, v1alpha1.ConditionRetentionFailed, v1alpha1.ConditionScratchSpaceLow,
 	v1alpha1.ConditionCertificateExpiring, v1alpha1.ConditionEndpointsOutdated, v1alpha1.ConditionClusterReplaced,
+	v1alpha1.ConditionMemberUnreachable,
 }
 
 // logStatus logs what has changed. The lock must be held.
@@ -86,7 +87,7 @@ func (r *runner) logRecording(status *engine.Status) {
 func (r *runner) logOtherCommands(catalog *backup.Catalog) {
 	for _, e := range slices.Concat(catalog.Taken, catalog.Concurrent) {
 		switch {
-		case !e.IsOfOtherCommand || e.Writer == nil:
+		case !e.IsOfOtherWriter || e.Writer == nil:
 		case e.EtcdUID == catalog.Current.EtcdUID && r.isNews(e.Writer.Policy, "kept"):
 			r.log.Warn("Snapshots that were taken with other flags are not pruned. If no other command needs them, pass --override-retention.",
 				"newest", e.Name, "flags", e.Writer.Policy, "window", time.Duration(e.Writer.WindowSeconds)*time.Second)

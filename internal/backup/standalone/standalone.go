@@ -66,7 +66,7 @@ type Config struct {
 	Version string
 	Log     io.Writer
 	Metrics health.Series
-	// Writer is the ID of engine.Settings.Writer.
+	// Writer is that of engine.Settings.
 	Writer             string
 	OverridesRetention bool
 }
@@ -109,7 +109,7 @@ func newRunner(c Config, log *slog.Logger) *runner {
 		},
 		Settings: engine.Settings{
 			Policy: c.Policy, Names: setting.Flags, Namespace: Namespace, Created: time.Now(), Generation: 1, Store: c.Location,
-			Writer: c.Policy.Writer(c.Writer), OverridesRetention: c.OverridesRetention,
+			Writer: c.Writer, IsCommand: true, OverridesRetention: c.OverridesRetention,
 			SnapshotCommand: snapshotCommand, RestoreCommand: func(timeline.State) string { return listCommand },
 		},
 		Source: r, Host: r, Listener: r, Status: &engine.Status{}, Saved: &engine.Status{},
@@ -159,6 +159,8 @@ func RunOnce(ctx context.Context, c Config) error {
 		return errors.New("no snapshot was taken")
 	case r.outcome.Problem != nil || meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionRetentionFailed):
 		return errors.New("the snapshot was taken and verified, but the pruning has failed")
+	case r.outcome.HasV2Keys:
+		return errors.New("the snapshot was taken and verified, but it lacks the keys in etcd's v2 store")
 	case r.outcome.Catalog != nil && r.outcome.Catalog.HasChangingWriter(c.Writer):
 		return errors.New("the snapshot was taken and verified, but nothing is pruned, " +
 			"because each run has another writer; pass a fixed --writer")

@@ -57,6 +57,7 @@ var attentionConditions = map[string]string{
 	v1alpha1.ConditionCertificateExpiring: "has a certificate that expires soon",
 	v1alpha1.ConditionClusterReplaced:     "was restored or replaced",
 	v1alpha1.ConditionEndpointsOutdated:   "has outdated endpoints",
+	v1alpha1.ConditionMemberUnreachable:   "cannot reach a member",
 	v1alpha1.ConditionConcurrentHistory:   "shares its prefix with another cluster",
 
 	v1alpha1.ConditionPaused:            "is paused",

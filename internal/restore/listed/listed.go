@@ -44,6 +44,19 @@ func (v View) NewestRange() (v1alpha1.RestorableRange, bool) {
 	return v.Continuous.Ranges[0], true
 }
 
+// LastRevision returns the highest revision that the backup has of the current cluster, or 0. The ranges need no ID, because a restore
+// raises the revision above theirs, and those of a deleted Etcd are not listed.
+func (v View) LastRevision(clusterID v1alpha1.HexID) int64 {
+	last := changes.RecordedOf(v.Continuous).Revision
+	for _, s := range v.Bases() {
+		// A status from before an upgrade has no IDs.
+		if isCurrent := s.ClusterID == string(clusterID) || s.ClusterID == "" && !s.OfEarlierEtcd; isCurrent && !s.DataDisputed {
+			last = max(last, s.Revision)
+		}
+	}
+	return last
+}
+
 // RangeAfter returns the newest range, and whether that has changes after a snapshot of the current cluster.
 func (v View) RangeAfter(s v1alpha1.Snapshot) (v1alpha1.RestorableRange, bool) {
 	newest, isRecorded := v.NewestRange()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -14,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/restore/disks"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // Disk is what a plan shows of the etcd data on a node.
@@ -147,14 +145,11 @@ func (r *Recovery) saveDisks(ctx context.Context, p *Plan, restoration string) (
 	if blocked := restoring.UnsavedText(p.surveyed(), restoring.DiskSilent, restoring.DiskUnreadable); blocked != "" {
 		return first, fmt.Errorf("%w: %s", ErrBlocked, blocked)
 	}
-	taking := stored.Taking{Store: r.Store, Key: r.Key, Inspector: r.worker(), Scratch: r.scratch(), Now: r.Now}
+	taking := r.safetySnapshots().Taking()
 	for _, d := range slices.Backward(p.toSave()) {
-		meta := r.safetyMeta(p, restoration)
-		meta.Time = r.Now().UTC().Truncate(time.Second)
-		meta.Name, meta.KeyFingerprint, meta.Quorum = snapshot.SnapshotName(meta.Time), r.Key.Fingerprint(), &snapshot.Quorum{}
 		var err error
-		if first, err = taking.StoreFile(ctx, meta, p.copyOf(d).Path); err != nil {
-			return first, fmt.Errorf("store the etcd data of %s as a safety snapshot: %w", d.Node.Machine, err)
+		if first, err = p.copyOf(d).Store(ctx, taking, r.safetyMeta(p, restoration)); err != nil {
+			return first, err
 		}
 		p.saved = append(p.saved, restore.DiskRecord{Address: d.Node.Address, Snapshot: first.Name})
 	}

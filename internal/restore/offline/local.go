@@ -57,8 +57,12 @@ func (r *Recovery) openLocal(ctx context.Context, p *Plan) (path string, release
 		if safety != "" {
 			instead = "--snapshot " + safety
 		}
-		p.Warnings = append(p.Warnings, fmt.Sprintf("The backup is newer than the data on %s: it has revision %d, and %s has %d. "+
-			"To keep those writes, replace --recover-quorum with %s.", p.Survivor, p.BackupRevision, p.Survivor, survivor.Revision, instead))
+		newer := fmt.Sprintf("The backup is newer than the data on %s: it has revision %d, and %s has %d. "+
+			"To keep those writes, replace --recover-quorum with %s.", p.Survivor, p.BackupRevision, p.Survivor, survivor.Revision, instead)
+		if !r.AllowOutdated {
+			return "", nil, fmt.Errorf("%w: %s To give them up, add --allow-outdated", ErrBlocked, newer)
+		}
+		p.Warnings = append(p.Warnings, newer)
 	}
 	return p.copyOf(survivor).Path, func() error { return nil }, nil
 }

@@ -49,6 +49,8 @@ type Recovery struct {
 	// RecoverQuorum restores the newest log on the nodes' disks instead, or that of Survivor, which names a node.
 	RecoverQuorum bool
 	Survivor      string
+	// AllowOutdated accepts a survivor that lacks writes which the backup has.
+	AllowOutdated bool
 	// File restores a user's file instead. TrustFile accepts one that cannot be shown to be this cluster's.
 	File      string
 	TrustFile bool
@@ -326,7 +328,7 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
 	job := &running.Job{
 		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Process: r.Requester, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
 		Offline: r.Offline, WriteStopDeadlineSeconds: r.WriteStopDeadlineSeconds, WithoutUndo: r.WithoutUndo,
-		Safety:  r.safetySnapshots(),
+		Safety:  running.NewSafety(r.safetySnapshots(), r.Nodes, r.WithoutDisks),
 		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
 	}
 	result, err := job.Run(ctx)

@@ -174,14 +174,20 @@ func TestRecoverQuorum(t *testing.T) {
 	}
 }
 
-func TestPlanSaysThatTheBackupIsNewer(t *testing.T) {
+func TestSurvivorBehindTheBackupNeedsAWaiver(t *testing.T) {
 	r, n := lostQuorum(t)
 	recoverQuorum(r)
 	n.disks[cp2] = diskOf(2, 7).Files(t)
+	const newer = "The backup is newer than the data on node-192.0.2.12: it has revision 11, and node-192.0.2.12 has 8."
+	_, _, err := run(t, r)
+	if !errors.Is(err, ErrBlocked) {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	wantAll(t, err.Error(), newer, "--allow-outdated")
+	r.AllowOutdated = true
 	_, plan, err := run(t, r)
 	must(t, err)
-	wantAll(t, plan, ", 3 behind the backup\n", "The backup is newer than the data on node-192.0.2.12: it has revision 11, "+
-		"and node-192.0.2.12 has 8.")
+	wantAll(t, plan, ", 3 behind the backup\n", newer)
 }
 
 // caKeys returns the key in which an API server publishes a CA.

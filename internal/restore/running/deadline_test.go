@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -131,6 +132,10 @@ type failingSafety struct {
 	stopped time.Time
 }
 
+func (*failingSafety) SaveDisks(context.Context, string, []restore.DiskRecord, []restore.Node) (string, []restore.DiskRecord, error) {
+	return "", nil, errors.New("connection refused")
+}
+
 func (s *failingSafety) Finalize(context.Context, string, []restore.Node) (string, error) {
 	if s.stopped.IsZero() {
 		s.stopped = time.Now()
@@ -151,8 +156,10 @@ func TestStoreFailsDuringTheWriteStop(t *testing.T) {
 		"a short outage":               {outage: time.Minute, undo: "first", want: "final"},
 		"a long outage":                {outage: 12 * time.Minute, undo: "first", pauses: true, want: "final"},
 		"the last writes are given up": {outage: 12 * time.Minute, undo: "first", pauses: true, resumesWithoutUndo: true, want: "first"},
-		"no quorum":                    {outage: 12 * time.Minute, undo: "first", noQuorum: true, want: "first"},
-		"no safety snapshot":           {outage: 12 * time.Minute},
+		"no quorum": {
+			outage: 12 * time.Minute, undo: "first", noQuorum: true, pauses: true, resumesWithoutUndo: true, want: "first",
+		},
+		"no safety snapshot": {outage: 12 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -166,6 +173,7 @@ func TestStoreFailsDuringTheWriteStop(t *testing.T) {
 					}
 				}
 				p.begin()
+				p.w.wipes = 0
 				safety := &failingSafety{outage: c.outage}
 				safety.onStop = func() { p.w.store.awayUntil = time.Now().Add(c.outage) }
 				job := p.second(p.desk.id, false)
@@ -175,7 +183,7 @@ func TestStoreFailsDuringTheWriteStop(t *testing.T) {
 					if got.Outcome != Paused || p.w.wipes > 0 {
 						t.Fatalf("got %q (%s, %v) after %d wipes, want a pause before any", got.Outcome, got.Why, err, p.w.wipes)
 					}
-					if took := safety.resumed.Sub(safety.stopped); took != 5*time.Minute {
+					if took := safety.resumed.Sub(safety.stopped); took != 5*time.Minute && !c.noQuorum {
 						t.Errorf("the writes were stopped for %s, want the deadline of 5m", took)
 					}
 					for _, want := range []string{"connection refused.", "No node was wiped.", "--without-undo", "with: quorate restore talos-offline "} {
@@ -220,4 +228,43 @@ func TestNoWriteStopDeadlineWithoutQuorum(t *testing.T) {
 			}
 		})
 	}
+}
+
+// quorumLoser loses two members during its first attempt.
+type quorumLoser struct {
+	slowSafety
+	lose func()
+}
+
+func (s *quorumLoser) Finalize(context.Context, string, []restore.Node) (string, error) {
+	s.lose()
+	return "", errGone
+}
+
+func (*quorumLoser) SaveDisks(
+	_ context.Context, _ string, _ []restore.DiskRecord, nodes []restore.Node,
+) (_ string, records []restore.DiskRecord, _ error) {
+	for _, n := range nodes {
+		records = append(records, restore.DiskRecord{Address: n.Address, Snapshot: "disk"})
+	}
+	return "disk", records, nil
+}
+
+func TestQuorumThatIsLostDuringTheWriteStopLeadsToTheDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlay()
+		p.prepare = func(_ *world, m *restore.Marker) { m.Pinned.Undo = "first" }
+		p.begin()
+		job := p.second(p.desk.id, false)
+		job.Safety = &quorumLoser{lose: sync.OnceFunc(func() {
+			for _, name := range []string{"cp-b", "cp-c"} {
+				p.w.wiped(p.w.node(name))
+				p.w.node(name).data = nil
+			}
+		})}
+		got, err := job.Run(t.Context())
+		if pinned := got.Marker.Pinned; got.Outcome != Done || pinned.Undo != "disk" || pinned.UndoWarning != "" {
+			t.Errorf("got %q (%s, %v) and %+v, want Done with the disks as the safety snapshot", got.Outcome, got.Why, err, pinned)
+		}
+	})
 }

@@ -97,6 +97,24 @@ func (s *saver) Supersede(_ context.Context, earlier, name string) error {
 	})
 }
 
+func (s *saver) SaveDisks(
+	_ context.Context, _ string, _ []restore.DiskRecord, nodes []restore.Node,
+) (name string, records []restore.DiskRecord, err error) {
+	err = s.p.do("safety/SaveDisks", errGone, func() error {
+		w := s.p.w
+		name = fmt.Sprint("disk ", len(s.p.calls.points))
+		for _, n := range nodes {
+			if w.node(n.Machine).silent || w.at.Before(w.store.awayUntil) {
+				return errGone
+			}
+			records = append(records, restore.DiskRecord{Address: n.Address, Snapshot: name})
+		}
+		w.writes.snapshots[name] = savedWrites{name, w.writes.acknowledged}
+		return nil
+	})
+	return name, records, err
+}
+
 func (*saver) Close() {}
 
 // checkUndo wants the safety snapshot to exist, and to have every acknowledged write or a warning.

@@ -144,6 +144,8 @@ type run struct {
 	// seen is the last observation.
 	seen        restoring.Observation
 	safetyPhase safetyPhase
+	// disksFailSince is when the copies of the disks began to fail, or zero.
+	disksFailSince time.Time
 	// stop is nil unless the deadline of a write stop applies.
 	stop *writeStop
 	// refusals count answers without a code in a row.
@@ -255,6 +257,12 @@ func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 		}
 		decision = r.decide(ctx)
 	}
+	if r.needsDisks(decision) {
+		if err := r.saveDisks(ctx); err != nil {
+			return decision, err
+		}
+		decision = r.decide(ctx)
+	}
 	if r.isWriteStopOverdue() {
 		return decision, errWriteStopOverdue
 	}
@@ -283,6 +291,9 @@ func (r *run) noteObstacle(err error) error {
 	what := restoring.Overdue(r.marker.StateWithFloor(), err.Error(), r.Clock.Now(), r.Limits.Limits)
 	if errors.Is(err, errDamaged) {
 		what = err.Error()
+	}
+	if errors.Is(err, errDisksUnsaved) {
+		what = err.Error() + "."
 	}
 	r.marker.Failure = r.failure(what)
 	if errors.Is(err, errQuorumReturned) {

@@ -165,7 +165,10 @@ func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, at stor
 		Report:  func(p Progress) { j.report(cluster, p) },
 	}
 	if w.Members != nil {
-		job.Safety = &restore.SafetySnapshots{Members: w.Members, Store: w.Store, Key: w.Key, Inspector: &snapshot.Worker{}, Folder: folder, Now: time.Now}
+		snapshots := &restore.SafetySnapshots{
+			Members: w.Members, Store: w.Store, Key: w.Key, Inspector: &snapshot.Worker{}, Folder: folder, Now: time.Now,
+		}
+		job.Safety = NewSafety(snapshots, w.Nodes, nil)
 	}
 	return job
 }

@@ -11,22 +11,32 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/disks"
 )
 
 // The controller needs a writable API while it prepares a restore, so the safety snapshot that it takes
 // then lacks the later writes. The job needs no API. It stores the changes since that snapshot, and stops the
 // writes just before the first wipe, for the last changes only. If that fails, the job tries again until the
-// stop's deadline, and then pauses. Only without a quorum does it continue with the first snapshot, and says so.
+// stop's deadline, and then pauses. Without a quorum, it copies the members' disks instead.
 // Nothing whose duration depends on the database's size belongs between the stop
 // and the wipe. The exception is a whole snapshot in place of unusable changes, so the stop has a deadline.
 
-// Safety is implemented by [restore.SafetySnapshots].
+// Safety saves the data that the wipe erases.
 type Safety interface {
 	CatchUp(ctx context.Context, earlier string, nodes []restore.Node) (string, error)
 	Finalize(ctx context.Context, earlier string, nodes []restore.Node) (string, error)
 	ResumeWrites(ctx context.Context, nodes []restore.Node) error
 	Supersede(ctx context.Context, earlier, name string) error
+	SaveDisks(ctx context.Context, earlier string, known []restore.DiskRecord, nodes []restore.Node) (string, []restore.DiskRecord, error)
 	Close()
+}
+
+// NewSafety returns the Safety of real nodes. withoutDisks names those that may be wiped without a copy.
+func NewSafety(snapshots *restore.SafetySnapshots, nodes restore.Nodes, withoutDisks []string) Safety {
+	return struct {
+		*restore.SafetySnapshots
+		disks.Saver
+	}{snapshots, disks.Saver{Nodes: nodes, Taking: snapshots.Taking(), GivenUp: withoutDisks}}
 }
 
 // safetyPhase is how far a run has brought the safety snapshot.
@@ -39,17 +49,25 @@ const (
 	safetyCatchUpFailed
 	// safetyLacksQuorum means that the final step was given up for lack of a quorum, which may still return.
 	safetyLacksQuorum
+	// safetyFromDisks is safetyLacksQuorum once the disks are saved.
+	safetyFromDisks
 	safetyFinal
 )
 
-func (p safetyPhase) needsCatchUp() bool { return p == safetyOutdated || p == safetyLacksQuorum }
+func (p safetyPhase) lacksQuorum() bool { return p == safetyLacksQuorum || p == safetyFromDisks }
+
+func (p safetyPhase) needsCatchUp() bool { return p == safetyOutdated || p.lacksQuorum() }
+
+func wipes(d restoring.Decision) bool {
+	isReset := func(a restoring.Act) bool { return a.Kind == restoring.ActReset }
+	return d.State.Step == v1alpha1.StepWiping && slices.ContainsFunc(d.Acts, isReset)
+}
 
 func (r *run) needsFinalSnapshot(d restoring.Decision) bool {
-	if r.safetyPhase == safetyLacksQuorum && (len(r.servingNodes()) == 0 || r.isWipeRequested()) {
+	if r.safetyPhase.lacksQuorum() && (len(r.servingNodes()) == 0 || r.isWipeRequested()) {
 		return false
 	}
-	return r.Safety != nil && r.safetyPhase != safetyFinal && r.marker.Pinned.Undo != "" && d.State.Step == v1alpha1.StepWiping &&
-		slices.ContainsFunc(d.Acts, func(a restoring.Act) bool { return a.Kind == restoring.ActReset }) &&
+	return r.Safety != nil && r.safetyPhase != safetyFinal && r.marker.Pinned.Undo != "" && wipes(d) &&
 		// Once a wipe has ended the quorum, whatever an earlier process has recorded is final.
 		(len(r.servingNodes()) > 0 || !r.isWipeRequested()) && !r.isWriteStopOverdue()
 }
@@ -96,11 +114,15 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 	}
 	if failure == nil {
 		r.safetyPhase, r.marker.Pinned.UndoWarning = safetyFinal, ""
+		// A disk that was copied during an earlier loss of the quorum has changed since, and that must not block a resumption.
+		r.marker.Disks = slices.DeleteFunc(r.marker.Disks, func(d restore.DiskRecord) bool {
+			return slices.ContainsFunc(r.servingNodes(), func(n restore.Node) bool { return n.Address == d.Address })
+		})
 		return r.pinSnapshot(ctx, name)
 	}
 	r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
-	if r.stop == nil { // etcd has no quorum, and the restore is its cure.
-		r.safetyPhase, r.marker.WritesStopped = safetyLacksQuorum, wereStopped
+	if r.stop == nil || !r.stop.followsWipe && len(r.servingNodes()) == 0 { // etcd has no quorum, and the restore is its cure.
+		r.safetyPhase, r.marker.WritesStopped, r.stop = safetyLacksQuorum, wereStopped, nil
 		return nil
 	}
 	if r.safetyPhase == safetyCatchUpFailed {
@@ -119,6 +141,8 @@ func (r *run) requireSavedWrites(ctx context.Context, d restoring.Decision) erro
 	switch {
 	case r.stop == nil && r.needsFinalSnapshot(d): // The step's time limit bounds the attempts.
 		return errors.New("complete the safety snapshot: etcd has a quorum, but did not respond when its writes were to be stopped")
+	case r.needsDisks(d):
+		return errors.New("etcd has lost its quorum, so the members' disks have to be copied")
 	case !r.canServeAgain():
 	case r.stop.lastErr != nil && r.needsFinalSnapshot(d):
 		return fmt.Errorf("complete the safety snapshot: %w", r.stop.lastErr)

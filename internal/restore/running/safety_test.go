@@ -43,6 +43,11 @@ func (f *fakeSafety) Supersede(_ context.Context, earlier, _ string) error {
 	return nil
 }
 
+func (f *fakeSafety) SaveDisks(context.Context, string, []restore.DiskRecord, []restore.Node) (string, []restore.DiskRecord, error) {
+	f.calls = append(f.calls, "save disks")
+	return "", nil, errGone
+}
+
 func (f *fakeSafety) Close() { f.calls = append(f.calls, "close") }
 
 func TestFinalSafetySnapshot(t *testing.T) {

@@ -54,8 +54,14 @@ func (t Taking) storeUnderFreeName(ctx context.Context, meta snapshot.Meta, file
 }
 
 // storeNew fails with store.ErrExists if another writer takes the name.
-func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, file *localFile, accept acceptFunc) (snapshot.Meta, error) {
+func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, file *localFile, accept acceptFunc) (_ snapshot.Meta, err error) {
 	var uploaded store.Info
+	isDescribed := false
+	defer func() {
+		if err != nil && !errors.Is(err, store.ErrExists) && uploaded.Name != "" && !isDescribed {
+			t.discard(ctx, uploaded)
+		}
+	}()
 	put := func(ctx context.Context, name string, r io.Reader) (store.Info, error) {
 		checkUndescribed := func() error {
 			return store.CheckAbsent(ctx, t.Store, snapshot.MetaName(name), snapshot.PartsName(name))
@@ -66,7 +72,7 @@ func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, file *localFil
 		}
 		return info, err
 	}
-	meta, err := t.transferFile(ctx, put, meta, file, accept)
+	meta, err = t.transferFile(ctx, put, meta, file, accept)
 	if errors.Is(err, snapshot.ErrKey) || errors.Is(err, store.ErrChanged) {
 		return meta, store.ErrExists // The verification has found another writer's object.
 	}
@@ -83,10 +89,23 @@ func (t Taking) storeNew(ctx context.Context, meta snapshot.Meta, file *localFil
 	if _, err := store.PutNew(ctx, t.Store, snapshot.MetaName(meta.Name), bytes.NewReader(data)); err != nil {
 		return meta, err
 	}
+	isDescribed = true
 	if err := t.checkStillOwn(ctx, uploaded, data); err != nil {
 		return meta, err
 	}
 	return snapshot.DecodeMeta(data)
+}
+
+// discardTimeout fits into the time that a process has to stop.
+const discardTimeout = 5 * time.Second
+
+// discard deletes the data of a failed attempt, because nobody can tell later whose it is. If that fails, the backup reports the object.
+func (t Taking) discard(ctx context.Context, uploaded store.Info) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+	defer cancel()
+	if store.CheckAbsent(ctx, t.Store, snapshot.MetaName(uploaded.Name), snapshot.PartsName(uploaded.Name)) == nil {
+		_ = t.Store.Remove(ctx, uploaded.Name, uploaded.Version)
+	}
 }
 
 // checkStillOwn fails with store.ErrExists if another writer has replaced a verified snapshot or its metadata, which a

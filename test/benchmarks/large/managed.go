@@ -171,10 +171,15 @@ func (m *managed) operate(ctx context.Context, kind string, restore *v1alpha1.Sn
 		ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: fmt.Sprintf("%s-%d", m.Name, m.operations)},
 		Spec:       v1alpha1.EtcdOperationSpec{Kind: kind, EtcdRef: v1alpha1.LocalRef{Name: m.Name}, Confirm: m.Name, Restore: restore},
 	}
+	e, err := m.Get(ctx)
+	if err != nil {
+		return err
+	}
+	op.Spec.ClusterID = e.Status.ClusterID
 	if err := m.nodes.Client.Create(ctx, op); err != nil {
 		return err
 	}
-	err := follow(ctx, m.nodes.Client, op, func(op *v1alpha1.EtcdOperation) string {
+	err = follow(ctx, m.nodes.Client, op, func(op *v1alpha1.EtcdOperation) string {
 		if op.Status.Phase == v1alpha1.PhaseCompleted || op.Status.Phase == v1alpha1.PhasePaused {
 			return ""
 		}

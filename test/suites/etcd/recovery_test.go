@@ -57,6 +57,7 @@ func (p *plant) order(restore *v1alpha1.SnapshotChoice, without ...string) (*v1a
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, GenerateName: "by-hand-"},
 		Spec:       v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, EtcdRef: v1alpha1.LocalRef{Name: p.name}, Confirm: p.name, Without: without},
 	}
+	op.Spec.ClusterID = p.get().Status.ClusterID
 	if restore != nil {
 		op.Spec.Kind, op.Spec.Restore = v1alpha1.OperationRestore, restore
 	}

@@ -146,7 +146,7 @@ func TestWebhookBesideLargeReads(t *testing.T) {
 				if i%2 == 0 {
 					return api.Delete(ctx, ordinary.DeepCopy(), client.DryRunAll)
 				}
-				spec := v1alpha1.EtcdOperationSpec{Kind: "recover-quorum", EtcdRef: v1alpha1.LocalRef{Name: "absent"}, Confirm: "absent"}
+				spec := v1alpha1.EtcdOperationSpec{Kind: "recover-quorum", EtcdRef: v1alpha1.LocalRef{Name: "absent"}, Confirm: "absent", ClusterID: "c1"}
 				if err := api.Create(ctx, &v1alpha1.EtcdOperation{ObjectMeta: shop.meta("recover"), Spec: spec}, client.DryRunAll); !strings.Contains(fmt.Sprint(err), "(etcd-operation-has-etcd)") {
 					return fmt.Errorf("want a refusal, got %w", err)
 				}

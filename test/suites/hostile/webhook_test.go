@@ -48,7 +48,7 @@ func TestWebhookOutlivesTheControllers(t *testing.T) {
 		if n%2 == 0 {
 			return api.Create(ctx, &v1alpha1.Etcd{ObjectMeta: name, Spec: v1alpha1.EtcdSpec{Replicas: new(int32(3))}}, client.DryRunAll)
 		}
-		spec := v1alpha1.EtcdOperationSpec{Kind: "recover-quorum", EtcdRef: v1alpha1.LocalRef{Name: "orders"}, Confirm: "orders"}
+		spec := v1alpha1.EtcdOperationSpec{Kind: "recover-quorum", EtcdRef: v1alpha1.LocalRef{Name: "orders"}, Confirm: "orders", ClusterID: "c1"}
 		if err := api.Create(ctx, &v1alpha1.EtcdOperation{ObjectMeta: name, Spec: spec}, client.DryRunAll); !strings.Contains(fmt.Sprint(err), "(etcd-operation-has-etcd)") {
 			return fmt.Errorf("want a refusal, got %w", err)
 		}

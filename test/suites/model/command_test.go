@@ -90,7 +90,10 @@ func (h *history) mount(target string, args ...string) {
 
 // runArgs returns a command line for the history's cluster and store. A later flag overrides an earlier one.
 func (h *history) runArgs(flags ...string) []string {
-	args := []string{"backup", "run", "--name", backupName, "--scratch", h.command.scratch, fmt.Sprint("--retention=", h.settings.retention)}
+	args := []string{"backup", "run", "--name", backupName, "--scratch", h.command.scratch}
+	if !h.settings.areDefaults {
+		args = append(args, fmt.Sprint("--retention=", h.settings.retention), "--keep-daily=0")
+	}
 	if !slices.Contains(flags, "--endpoints") {
 		args = append(args, "--endpoints", strings.Join(clientURLs(h.external.Running()), ","))
 	}
@@ -111,6 +114,10 @@ const (
 
 func (h *history) startCommand() {
 	c, s := h.command, h.settings
+	if s.areDefaults { // The ledger has to know when a snapshot is taken.
+		h.startUntil(startedLine, "--schedule", s.schedule, "--metrics-address", c.metrics)
+		return
+	}
 	// The ledger expects edited flags to apply at once, as an edited spec does.
 	flags := []string{"--schedule", s.schedule, "--metrics-address", c.metrics, "--interval=0", "--override-retention"}
 	flags = append(flags, "--compression", h.switchCompression())

@@ -22,7 +22,7 @@ const (
 func (h *history) newCluster() *etcdcluster.Cluster {
 	releases, err := etcdcluster.Releases(h.t.Context(), h.version[:strings.LastIndex(h.version, ".")], os.Stderr)
 	h.must(err)
-	o := etcdcluster.Options{Dir: h.t.TempDir(), Release: releases[0], Token: "model", Flags: []string{"--bcrypt-cost=4"}}
+	o := etcdcluster.Options{Dir: h.t.TempDir(), Release: releases[0], Token: "model", Flags: append([]string{"--bcrypt-cost=4"}, h.etcdFlags...)}
 	if h.security == byPassword {
 		o.User, o.Password = externalUser, externalPassword
 	}

@@ -143,6 +143,9 @@ type tally struct {
 
 // history is one user with one cluster, in a namespace and a store of their own.
 type history struct {
+	// etcdFlags are further flags of an external cluster's members.
+	etcdFlags []string
+
 	t     *testing.T
 	tally *tally
 	// random is replaced at each step, so that a choice which depends on timing does not change the later steps.

@@ -11,6 +11,8 @@ type settings struct {
 	interval, window time.Duration
 	retention        int
 	schedule         string
+	// areDefaults is set if only the required fields or flags are given.
+	areDefaults bool
 }
 
 // span is a range that the backup has listed.

@@ -15,6 +15,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/fakenode/wrap"
 	"github.com/quorate/quorate/test/harness/world"
@@ -118,6 +119,27 @@ func TestLostVolumes(t *testing.T) {
 
 func TestSlowWatch(t *testing.T) {
 	playActions(t, externalBackup, 5, "write", "slow watch", "prune", "save the latest")
+}
+
+func TestOnlyRequiredSettings(t *testing.T) {
+	for kind, steps := range map[backupKind][]string{
+		etcdBackup:     {"write", "snapshot", "delete", "restore the default", "write", "snapshot", "recreate the Etcd"},
+		externalBackup: {"write", "snapshot", "wipe", "snapshot", "save", "restore a saved file"},
+		commandBackup:  {"write", "delete", "save the latest", "stop", "restore a saved file"},
+	} {
+		t.Run(kind.name, func(t *testing.T) {
+			h := newHistory(t, kind, 1, &tally{})
+			h.isBrief = true
+			h.setUp()
+			h.settings = settings{retention: 48, schedule: never(), areDefaults: true}
+			if h.compresses = kind == commandBackup; kind == commandBackup {
+				h.settings.interval, h.settings.window = v1alpha1.DefaultContinuousInterval, v1alpha1.DefaultContinuousWindow
+			}
+			h.applyBackup()
+			h.awaitRecording()
+			h.takeSteps(steps...)
+		})
+	}
 }
 
 func TestCompany(t *testing.T) {

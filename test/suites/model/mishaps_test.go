@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -172,4 +173,17 @@ func TestCommandWithAChangingWriter(t *testing.T) {
 	out, err := h.runOnce("--writer=third")
 	h.must(require(err != nil && out.says("each run has another writer"), "cron would not report that nothing is pruned: %s", out.stderr))
 	h.runTimes(1, "--writer=third")
+}
+
+func TestCommandDoesNotLeaveOutV2KeysInSilence(t *testing.T) {
+	h := newHistory(t, commandBackup, 0, &tally{})
+	h.replicas, h.etcdFlags = 1, []string{"--enable-v2"}
+	h.setUp()
+	h.runTimes(1)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, h.external.Running()[0].ClientURL+"/v2/keys/network?value=1", nil)
+	h.must(err)
+	response, err := http.DefaultClient.Do(request)
+	h.must(err)
+	h.must(response.Body.Close())
+	h.mustFailOnce("lacks the keys in etcd's v2 store")
 }

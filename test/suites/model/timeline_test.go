@@ -70,6 +70,8 @@ type epoch struct {
 	lifetimes map[int64]int64
 	// startedEmpty outlasts a quorum recovery, which brings no data.
 	startedEmpty bool
+	// isEmptyOnPurpose is set if the user has confirmed the empty start. Only the low revision then shows it.
+	isEmptyOnPurpose bool
 	// isOutdated is set if the data comes from a rebuild that has missed newer data in the backup.
 	isOutdated bool
 }

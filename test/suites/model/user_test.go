@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,9 +67,30 @@ func (h *history) awaitNoPods(name string) {
 func (h *history) createEtcd(number int) {
 	began := time.Now()
 	h.applyEtcd(etcdName, h.replicas, "")
+	isOnPurpose := number > 0 && h.confirmEmptyStart()
 	h.awaitReady()
 	h.reconnect()
-	h.timeline = append(h.timeline, h.readEpoch(h.client, number, began))
+	e := h.readEpoch(h.client, number, began)
+	e.isEmptyOnPurpose = isOnPurpose
+	h.timeline = append(h.timeline, e)
+}
+
+var startEmptyPattern = regexp.MustCompile(`quorate.dev/start-empty=[0-9a-f-]+`)
+
+// confirmEmptyStart wants a new Etcd to wait if the backup has data, and gives it the advised annotation.
+func (h *history) confirmEmptyStart() bool {
+	if !slices.ContainsFunc(h.list().Snapshots, func(s snapshot) bool { return s.Revision > 1 || h.settings.window > 0 }) {
+		return false
+	}
+	var annotation string
+	h.await("the Etcd to refuse an empty start", func(context.Context) error {
+		err := h.checkReady(etcdName)
+		h.must(require(err != nil, "the Etcd has started empty beside its backup"))
+		annotation = startEmptyPattern.FindString(err.Error())
+		return require(annotation != "", "the status names no annotation: %w", err)
+	})
+	h.kubectl("", "annotate", "etcd", etcdName, annotation)
+	return true
 }
 
 func (h *history) deleteEtcd(name string) {
@@ -154,7 +177,10 @@ func (h *history) applyBackup() {
 		h.restartCommand()
 		return
 	}
-	fields := fmt.Sprintf("schedule: %q, retention: %d, compression: %s", h.settings.schedule, h.settings.retention, h.switchCompression())
+	fields := fmt.Sprintf("schedule: %q", h.settings.schedule)
+	if !h.settings.areDefaults { // The ledger knows no days, and a history may pass midnight.
+		fields += fmt.Sprintf(", retention: %d, keep: {}, compression: %s", h.settings.retention, h.switchCompression())
+	}
 	if h.settings.window > 0 {
 		fields += fmt.Sprintf(", continuous: {interval: %s, window: %s}", h.settings.interval, h.settings.window)
 	}

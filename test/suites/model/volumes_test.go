@@ -86,7 +86,7 @@ func (h *history) loseMostVolumes() bool {
 	h.must(err)
 	h.reconnect()
 	recovered := h.readEpoch(h.client, old.etcd, began)
-	recovered.startedEmpty, recovered.isOutdated = old.startedEmpty, old.isOutdated
+	recovered.startedEmpty, recovered.isOutdated = old.startedEmpty && !old.isEmptyOnPurpose, old.isOutdated
 	// A recovery does not read the backup, so an Etcd that has started empty goes on repeating its predecessor's revisions.
 	h.addSuccessor(recovered, old.etcd)
 	h.spare(old)

@@ -27,7 +27,12 @@ func TestRestoredMembersAvoidCachedAddresses(t *testing.T) {
 	kubectlInput(t, `apiVersion: quorate.dev/v1alpha1
 kind: EtcdOperation
 metadata: {name: cached}
-spec: {kind: restore, etcdRef: {name: orders}, confirm: orders, restore: {backupRef: {name: weekly}, withoutUndo: true, snapshot: `+backUp(t)+`}}`, "apply", "-f", "-")
+spec:
+  kind: restore
+  etcdRef: {name: orders}
+  confirm: orders
+  clusterID: "`+string(clusterIDOf(t, e))+`"
+  restore: {backupRef: {name: weekly}, withoutUndo: true, snapshot: `+backUp(t)+`}`, "apply", "-f", "-")
 	kubectl(t, "wait", "--for=jsonpath={.status.phase}=Completed", "--timeout=3m", "etcdoperation/cached")
 	must(t, e.WaitSettled(within(t, limit), 3))
 

@@ -127,7 +127,7 @@ func createRestore(t *testing.T, e realnode.Etcd, snapshot string) *v1alpha1.Etc
 	op := &v1alpha1.EtcdOperation{
 		ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, GenerateName: "restore-"},
 		Spec: v1alpha1.EtcdOperationSpec{
-			Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name,
+			Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name, ClusterID: clusterIDOf(t, e),
 			Restore: &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "weekly"}, Snapshot: v1alpha1.SnapshotName(snapshot)},
 		},
 	}

@@ -80,6 +80,7 @@ func wantRefusal(t *testing.T, e realnode.Etcd) {
 			ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, GenerateName: "too-early-"},
 			Spec:       v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name},
 		}
+		op.Spec.ClusterID = clusterIDOf(t, e)
 		if err := shared.Client.Create(ctx, op); err != nil {
 			return err
 		}

@@ -4,10 +4,12 @@ package realnodes
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
@@ -42,27 +44,41 @@ func TestAnEtcdBeginsWithASnapshot(t *testing.T) {
 	must(t, w.Check(within(t, limit)))
 }
 
+func clusterIDOf(t *testing.T, e realnode.Etcd) v1alpha1.HexID {
+	t.Helper()
+	found, err := e.Get(t.Context())
+	must(t, err)
+	return found.Status.ClusterID
+}
+
 // GitOps tools and Velero create a deleted operation again.
 func TestOperationRunsOnce(t *testing.T) {
 	e := orders(t)
 	operation := `apiVersion: quorate.dev/v1alpha1
 kind: EtcdOperation
 metadata: {name: once}
-spec: {kind: restore, etcdRef: {name: orders}, confirm: orders, restore: {backupRef: {name: weekly}, withoutUndo: true, snapshot: ` + backUp(t) + `}}`
+spec:
+  kind: restore
+  etcdRef: {name: orders}
+  confirm: orders
+  restore: {backupRef: {name: weekly}, withoutUndo: true, snapshot: ` + backUp(t) + `}`
+	if result, _ := shared.Kubectl(t.Context(), operation, "apply", "-f", "-"); !strings.Contains(result.Stderr, "delete its manifest") {
+		t.Fatalf("without spec.clusterID, kubectl said %q", result.Stderr)
+	}
+	operation += fmt.Sprintf("\n  clusterID: %q", clusterIDOf(t, e))
 	t.Cleanup(func() { kubectlLater(t, "delete", "--ignore-not-found", "etcdoperation/once") })
-	apply := func() (phase, warnings string) {
-		result, err := shared.Kubectl(t.Context(), operation, "apply", "-f", "-")
-		must(t, err)
+	apply := func() (phase string) {
+		kubectlInput(t, operation, "apply", "-f", "-")
 		must(t, cluster.Until(within(t, limit), "the operation to end", func(context.Context) error {
 			if phase = kubectl(t, "get", "etcdoperation/once", "-o", "jsonpath={.status.phase}"); phase != "Completed" && phase != "Paused" {
 				return errNotYet
 			}
 			return nil
 		}))
-		return phase, result.Stderr
+		return phase
 	}
-	if phase, warnings := apply(); phase != "Completed" || !strings.Contains(warnings, "spec.clusterID is not set") {
-		t.Errorf("the operation is %s, with the warnings %q", phase, warnings)
+	if phase := apply(); phase != "Completed" {
+		t.Errorf("the operation is %s", phase)
 	}
 	if staging := kubectl(t, "get", "etcdoperation/once", "-o", "jsonpath={.status.staging}"); !strings.Contains(staging, `"clusterID"`) || strings.Contains(staging, `"skipped"`) {
 		t.Errorf("the data was not staged beside the members: %s", staging)
@@ -75,7 +91,7 @@ spec: {kind: restore, etcdRef: {name: orders}, confirm: orders, restore: {backup
 	must(t, err)
 
 	kubectl(t, "delete", "etcdoperation/once")
-	if phase, _ := apply(); phase != "Paused" {
+	if phase := apply(); phase != "Paused" {
 		t.Errorf("the second time, the operation is %s", phase)
 	}
 	if got, err := c.Get(within(t, time.Minute), "after the restore"); err != nil || got.Count != 1 {

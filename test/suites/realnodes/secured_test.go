@@ -100,7 +100,8 @@ func (s secured) await(what string, done func(*v1alpha1.Etcd) bool) {
 
 func (s secured) operate(name, spec string) {
 	s.t.Helper()
-	kubectlInput(s.t, fmt.Sprintf("{apiVersion: quorate.dev/v1alpha1, kind: EtcdOperation, metadata: {name: %s}, spec: {etcdRef: {name: %s}, confirm: %[2]s, %s}}", name, s.Name, spec), "apply", "-f", "-")
+	kubectlInput(s.t, fmt.Sprintf("{apiVersion: quorate.dev/v1alpha1, kind: EtcdOperation, metadata: {name: %s}, "+
+		"spec: {etcdRef: {name: %s}, confirm: %[2]s, clusterID: %q, %s}}", name, s.Name, clusterIDOf(s.t, s.Etcd), spec), "apply", "-f", "-")
 	s.t.Cleanup(func() { kubectlLater(s.t, "delete", "--wait=false", "etcdoperation/"+name) })
 	kubectl(s.t, "wait", "--for=jsonpath={.status.phase}=Completed", "--timeout=4m", "etcdoperation/"+name)
 	s.settle(3)

@@ -103,12 +103,14 @@ func (s *scenario) checkKeys(t *testing.T, wantLate int64) {
 // runRestore returns once the operation is completed or paused.
 func (s *scenario) runRestore(t *testing.T, name string) v1alpha1.EtcdOperationStatus {
 	t.Helper()
+	orders, err := s.etcd("orders").Get(t.Context())
+	must(t, err)
 	s.apply(t, `
 apiVersion: quorate.dev/v1alpha1
 kind: EtcdOperation
 metadata: {name: %s}
-spec: {etcdRef: {name: orders}, confirm: orders, kind: restore, restore: {backupRef: {name: yearly}, snapshot: %s}}
-`, name, s.snapshot)
+spec: {etcdRef: {name: orders}, confirm: orders, clusterID: %q, kind: restore, restore: {backupRef: {name: yearly}, snapshot: %s}}
+`, name, orders.Status.ClusterID, s.snapshot)
 	var operation v1alpha1.EtcdOperation
 	eventually(t, "the end of the restore", func(ctx context.Context) error {
 		if err := s.Client.Get(ctx, client.ObjectKey{Namespace: tenant, Name: name}, &operation); err != nil || operation.Ended() {

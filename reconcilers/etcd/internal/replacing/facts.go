@@ -171,6 +171,8 @@ type Remedy struct {
 	WriteStop time.Duration
 	// WithoutUndo skips a safety snapshot that no member can provide.
 	WithoutUndo bool
+	// AllowOutdated gives up the writes that a backup has and the surviving member lacks.
+	AllowOutdated bool
 	// PlanOnly is for an operation that should perhaps not be repeated.
 	PlanOnly bool
 }

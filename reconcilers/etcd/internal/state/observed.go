@@ -248,3 +248,10 @@ func (s *Observed) IsScalingOut() bool {
 	op := s.Etcd.Status.ScaleOperation
 	return op != nil && op.Type == v1alpha1.ScaleOut && s.Replicas() > 0
 }
+
+// IsImageVerified reports whether a ready pod runs the template's etcd image, whatever else has changed since.
+func (s *Observed) IsImageVerified() bool {
+	return slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {
+		return conditions.IsPodReady(&p) && render.ImagesOf(p.Annotations, &p.Spec).Etcd == render.EtcdImageOf(s.Set)
+	}) || s.IsTemplateVerified() // An admission policy may have rewritten the images of an earlier release's pods.
+}

@@ -18,7 +18,7 @@ func disputeProblem(s *state.Observed) v1alpha1.Problem {
 	p := choiceProblem(s)
 	var first []v1alpha1.ProblemStep
 	if s.IsPaused() {
-		p.Risk, first = conditions.Sentences(pausedRisk, p.Risk), conditions.Do(pausedRemedy)
+		first = conditions.Do(pausedRemedy)
 	}
 	switch {
 	case s.Etcd.Status.ScaleOperation == nil && s.Replicas() > 0 && s.Replicas() < s.SetReplicas():

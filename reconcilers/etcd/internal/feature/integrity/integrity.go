@@ -91,18 +91,14 @@ func (r *Reconciler) CompareData(ctx context.Context) error {
 		r.Out.Fail(v1alpha1.ErrDataMismatch, r.Out.Explain(disputeProblem(s)))
 	case len(found.CorruptMembers) > 0 && s.IsPaused():
 		r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(v1alpha1.Problem{
-			Cause: "The data of " + labelsOf(s, found.CorruptMembers) + " is wrong.", Risk: pausedRisk, Steps: conditions.Do(pausedRemedy),
+			Cause: "The data of " + labelsOf(s, found.CorruptMembers) + " is wrong.", Steps: conditions.Do(pausedRemedy),
+			Risk: "Clients avoid it, but no member is replaced while spec.paused is true.",
 		}))
 	}
 	return nil
 }
 
-// A pause is a risk because the agents learn of a finding from their ConfigMap, which a paused Etcd leaves as it is.
-const (
-	pausedRisk = "While spec.paused is true, Quorate takes no member with wrong data out of the Service, " +
-		"and does not keep a joining member from copying that data."
-	pausedRemedy = "Unset spec.paused. To keep a member with wrong data for an investigation, set spec.autoRepair to false first"
-)
+const pausedRemedy = "Unset spec.paused. To keep a member with wrong data for an investigation, set spec.autoRepair to false first"
 
 func hasAlarm(s *state.Observed) bool { return len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)) > 0 }
 

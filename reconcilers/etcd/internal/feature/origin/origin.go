@@ -1,5 +1,5 @@
-// Package origin records that an Etcd has started empty, and warns if spec.etcd.restoreFrom has left out data
-// that was not visible when the Etcd was created.
+// Package origin keeps a new Etcd from starting empty beside the backup of an earlier one, and warns if an Etcd
+// lacks data that was not visible when it was created.
 package origin
 
 import (
@@ -30,12 +30,17 @@ type Reconciler struct {
 	CanReadBackups bool
 }
 
-// RecordEmptyStart notes what the revision no longer shows after a quorum recovery.
-func (r *Reconciler) RecordEmptyStart(context.Context) error {
-	if s := r.State; !s.HasFormed() && !s.HasSource() && s.Names.Settings().RestoreFrom == nil {
-		r.Out.Status.Origin = &v1alpha1.DataOrigin{Empty: true}
+// listBackups returns the backups that name the Etcd, sorted by name.
+func (r *Reconciler) listBackups(ctx context.Context) ([]v1alpha1.EtcdBackup, error) {
+	if !r.CanReadBackups {
+		return nil, nil
 	}
-	return nil
+	var all v1alpha1.EtcdBackupList
+	if err := r.Cache.List(ctx, &all, client.InNamespace(r.State.Etcd.Namespace)); err != nil {
+		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
+	}
+	slices.SortFunc(all.Items, func(a, b v1alpha1.EtcdBackup) int { return strings.Compare(a.Name, b.Name) })
+	return slices.DeleteFunc(all.Items, func(b v1alpha1.EtcdBackup) bool { return b.Spec.EtcdRef.Name != r.State.Etcd.Name }), nil
 }
 
 // ReportOutdated sets the condition DataOutdated from the statuses of the Etcd's backups.
@@ -44,14 +49,14 @@ func (r *Reconciler) ReportOutdated(ctx context.Context) error {
 	if value := acknowledgement(e); value != "" && e.Annotations[v1alpha1.AnnotationAcknowledgeOutdated] == value {
 		r.Out.Status.Origin = nil
 	}
-	var backups v1alpha1.EtcdBackupList
-	if r.CanReadBackups && acknowledgement(e) != "" {
-		if err := r.Cache.List(ctx, &backups, client.InNamespace(e.Namespace)); err != nil {
-			return fmt.Errorf("list the EtcdBackups: %w", err)
+	var backups []v1alpha1.EtcdBackup
+	if acknowledgement(e) != "" {
+		var err error
+		if backups, err = r.listBackups(ctx); err != nil {
+			return err
 		}
 	}
-	slices.SortFunc(backups.Items, func(a, b v1alpha1.EtcdBackup) int { return strings.Compare(a.Name, b.Name) })
-	c, problem := outdated(e, backups.Items)
+	c, problem := outdated(e, backups)
 	c.Message = r.Out.Explain(problem)
 	// The data is still missing after its backup has been moved or deleted. A restore that changes the origin removes the condition.
 	was := meta.FindStatusCondition(r.Out.Status.Conditions, v1alpha1.ConditionDataOutdated)
@@ -69,14 +74,17 @@ func (r *Reconciler) ReportOutdated(ctx context.Context) error {
 	return nil
 }
 
-// acknowledgement returns the annotation's value, or "" without a rebuild. The time keeps an annotation
-// that was left in the manifest from acknowledging a later rebuild.
+// acknowledgement returns the annotation's value, or "" without a rebuild or an empty start. The time keeps an annotation
+// that was left in the manifest from acknowledging a later one.
 func acknowledgement(e *v1alpha1.Etcd) string {
-	origin := e.Status.Origin
-	if origin == nil || len(origin.Rebuilds) == 0 {
-		return ""
+	switch origin := e.Status.Origin; {
+	case origin == nil:
+	case len(origin.Rebuilds) > 0:
+		return strconv.FormatInt(origin.Rebuilds[len(origin.Rebuilds)-1].Time.Unix(), 10)
+	case origin.Empty && e.Status.ClusterID != "":
+		return strconv.FormatInt(e.CreationTimestamp.Unix(), 10)
 	}
-	return strconv.FormatInt(origin.Rebuilds[len(origin.Rebuilds)-1].Time.Unix(), 10)
+	return ""
 }
 
 // outdated returns the condition without its message, which the problem gives. The condition has no reason if nothing is wrong.
@@ -84,11 +92,8 @@ func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Conditi
 	annotation := v1alpha1.AnnotationAcknowledgeOutdated + "=" + acknowledgement(e)
 	acknowledge := shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name, annotation)
 	for _, b := range backups {
-		if b.Spec.EtcdRef.Name != e.Name {
-			continue
-		}
 		for _, earlier := range b.Status.EarlierEtcds {
-			if !timeline.IsLeftOut(e.Status.Origin, earlier.Time.Time, earlier.Revision) {
+			if !e.Status.Origin.Empty && !timeline.IsLeftOut(e.Status.Origin, earlier.Time.Time, earlier.Revision) {
 				continue
 			}
 			return metav1.Condition{Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonBackupHasOtherData}, v1alpha1.Problem{
@@ -117,8 +122,12 @@ func outdated(e *v1alpha1.Etcd, backups []v1alpha1.EtcdBackup) (c metav1.Conditi
 // unreadCondition names the condition that says why a backup has not read its whole store since the last rebuild, or returns "".
 // A backup that has outlasted the earlier Etcd still lists what it has read before.
 func unreadCondition(status *v1alpha1.TalosEtcdBackupStatus, origin *v1alpha1.DataOrigin) string {
+	if len(origin.Rebuilds) == 0 { // Most Etcds that start empty are the first with their names.
+		return ""
+	}
 	rebuilt := origin.Rebuilds[len(origin.Rebuilds)-1].Time.Time
 	reasons := []string{v1alpha1.ReasonStoreUnreachable, v1alpha1.ReasonStoreUnusable, v1alpha1.ReasonIdentityUnusable}
+	unproved := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionSnapshotsUnproved)
 	isFailing := func(kind string) bool {
 		c := meta.FindStatusCondition(status.Conditions, kind)
 		return c != nil && slices.Contains(reasons, c.Reason)
@@ -129,7 +138,7 @@ func unreadCondition(status *v1alpha1.TalosEtcdBackupStatus, origin *v1alpha1.Da
 		return v1alpha1.ConditionReady
 	case isFailing(v1alpha1.ConditionRecording) && !changes.RecordedOf(status.Continuous).Until.After(rebuilt):
 		return v1alpha1.ConditionRecording
-	case meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionSnapshotsUnproved):
+	case unproved != nil && unproved.Status == metav1.ConditionTrue && unproved.Reason != v1alpha1.ReasonMetadataMissing:
 		return v1alpha1.ConditionSnapshotsUnproved
 	}
 	return ""

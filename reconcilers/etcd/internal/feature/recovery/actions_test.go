@@ -196,6 +196,7 @@ func TestVolumeThatIsNotRetainedKeepsTheMembersRunning(t *testing.T) {
 		nil: replacing.Done, context.DeadlineExceeded: replacing.Errored, apierrors.NewBadRequest("a policy"): replacing.Failed,
 	} {
 		j := newJob(1)
+		j.Out.Status.Recovery = &v1alpha1.Recovery{}
 		j.KeepVolumes, j.RetentionError = func(context.Context) error { return nil }, func() error { return err }
 		if got := (members{j}).keepVolumes(t.Context()); got.Verdict != want {
 			t.Errorf("%v: got %+v", err, got)

@@ -34,6 +34,7 @@ func isStuckTerminating(s *state.Observed, pod *corev1.Pod) bool {
 type members struct{ *job }
 
 func (r members) keepVolumes(ctx context.Context) replacing.Result {
+	r.keepAbandonedVolumes(ctx)
 	if err := r.KeepVolumes(ctx); err != nil || r.State.SetReplicas() == 0 {
 		return resultOfCall(err)
 	}
@@ -116,6 +117,29 @@ func abandoned[T any](s *state.Observed, get func(ordinal int) *T) (out []*T) {
 		}
 	}
 	return out
+}
+
+// keepAbandonedVolumes precedes the deletion of their pods, with which a Terminating PVC would go. A failure holds nothing up: every
+// reconcile tries again, and the commit reports it.
+func (r members) keepAbandonedVolumes(ctx context.Context) {
+	for _, name := range r.Out.Status.Recovery.Abandoned {
+		if ordinal, own := r.State.Names.Ordinal(name); own {
+			if err := r.KeepForAWeek(ctx, ordinal); err != nil {
+				r.Out.Log.Info("cannot retain the volume of a member that is given up", "member", name, "why", err.Error())
+			}
+		}
+	}
+}
+
+// warnOfUnkept names the volumes that go with their PVCs.
+func (r members) warnOfUnkept(pvcs []*corev1.PersistentVolumeClaim) {
+	for _, pvc := range pvcs {
+		isKept := slices.ContainsFunc(r.Out.Status.Repair.KeptVolumes, func(k v1alpha1.KeptVolume) bool { return k.Volume == pvc.Spec.VolumeName })
+		if !isKept && pvc.Status.Phase == corev1.ClaimBound {
+			r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("PersistentVolume %s is gone or could not be retained, "+
+				"so its reclaim policy applies now that PVC %s is deleted.", pvc.Spec.VolumeName, pvc.Name))
+		}
+	}
 }
 
 // forceDeleteAbandonedPods does not wait for the kubelet, because the nodes of these pods are gone.

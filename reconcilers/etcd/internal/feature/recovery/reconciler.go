@@ -65,6 +65,8 @@ type Clients struct {
 	// returns why a volume could not be retained.
 	KeepVolumes    func(context.Context) error
 	RetentionError func() error
+	// KeepForAWeek lets the volume of an ordinal outlast its PVC.
+	KeepForAWeek func(ctx context.Context, ordinal int) error
 }
 
 // Reconciler has the recovery steps for one reconcile.

@@ -90,6 +90,8 @@ func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string,
 		advice, command = "To see the plan for the predecessor's data, run", guard.RestoreCommand.Plan
 	case remedy.PlanOnly:
 		advice, command = "To see the plan of a new one, run", guard.RestoreCommand.Plan
+	case remedy.AllowOutdated:
+		advice, next.AllowOutdated = "Only to give up those writes, run", true
 	case remedy.WithoutUndo:
 		advice, next.Restore.WithoutUndo = "If no member can provide a snapshot, run", true
 	case remedy.WriteStop > 0 && next.Restore != nil:

@@ -104,7 +104,10 @@ func (r seeder) run(ctx context.Context) replacing.Result {
 	case pod.Annotations[render.JobAnnotation] != seedToken(s):
 		result = resultOfCall(r.Act.DeleteHelperPod(ctx, pod))
 	case jobExit(pod) != nil && jobExit(pod).ExitCode == 0:
-		return r.readResult(pod, founder)
+		if result = r.readResult(pod, founder); result.Verdict != replacing.Done {
+			return result
+		}
+		return r.checkSurvivor(ctx)
 	case isBeingReplaced(s, pod):
 		return working("Pod " + pod.Name + " was evicted or deleted. A new pod will build the cluster once it is gone.")
 	case mayRenewLink && startsAfterLinkExpired(s, pod):

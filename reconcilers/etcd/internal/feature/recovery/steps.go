@@ -77,6 +77,7 @@ func (r steps) commit(ctx context.Context) replacing.Result {
 		if err := action.DeletePVCs(ctx, pvcs...); err != nil {
 			return resultOfCall(err)
 		}
+		members(r).warnOfUnkept(pvcs)
 	}
 	status, seeded := r.Out.Status, r.built
 	room.RecordCommit(r.State, r.Out, seeded.ClusterID)

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -17,7 +19,7 @@ import (
 )
 
 const (
-	// keepFor is how long the data of a member stays available after a repair that may have replaced the only copy.
+	// keepFor is how long the data of a member stays available after a repair or a restore that may have given up the only copy.
 	keepFor = 7 * 24 * time.Hour
 	// maxKept is the most that status.repair.keptVolumes can hold.
 	maxKept = 32
@@ -28,33 +30,65 @@ var (
 	errTooManyKept = errors.New("status.repair.keptVolumes is full")
 )
 
-// keepVolume makes the data of an ordinal outlast its PVC, in case no other member has it.
-// The original reclaim policy is stored by the same patch, so a restart of the manager cannot lose it.
-func (r *Reconciler) keepVolume(ctx context.Context, ordinal int) error {
-	s, status, pvc := r.State, &r.Out.Status.Repair, r.State.PVC(ordinal)
-	isListed := slices.ContainsFunc(status.KeptVolumes, func(k v1alpha1.KeptVolume) bool { return k.ClaimUID == string(pvc.UID) })
-	kept := v1alpha1.KeptVolume{Member: s.Names.Pod(ordinal), Volume: pvc.Spec.VolumeName, ClaimUID: string(pvc.UID), Until: metav1.NewTime(s.Now().Add(keepFor))}
-	volume, err := r.liveVolume(ctx, kept)
-	switch {
-	case err != nil:
-		return err
-	case volume == nil:
+// KeepVolume makes the data of an ordinal outlast its PVC, in case no other member has it.
+func (r *Reconciler) KeepVolume(ctx context.Context, ordinal int) error {
+	s, member := r.State, r.State.Names.Pod(ordinal)
+	// The data may be on a retained volume that has lost its PVC. status.retainedVolumes has the policy that it had before.
+	var name, policy string
+	pvc := s.PVC(ordinal)
+	switch i := slices.IndexFunc(r.Out.Status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool { return v.Member == member }); {
+	case i >= 0:
+		name, policy = r.Out.Status.RetainedVolumes[i].Volume, r.Out.Status.RetainedVolumes[i].ReclaimPolicy
+	case pvc == nil || pvc.Spec.VolumeName == "":
 		return errNoVolume
-	case !isListed && len(status.KeptVolumes) >= maxKept:
+	default:
+		name = pvc.Spec.VolumeName
+	}
+	volume, err := cycle.Get[corev1.PersistentVolume](ctx, r.Live, client.ObjectKey{Name: name})
+	if volume == nil {
+		return cmp.Or(err, errNoVolume)
+	}
+	switch ref := volume.Spec.ClaimRef; {
+	case ref != nil && pvc != nil && ref.UID == pvc.UID:
+	case ref == nil || policy == "" || ref.Namespace != s.Etcd.Namespace || ref.Name != s.Names.PVC(ordinal):
+		return errNoVolume
+	}
+	changed := volume.DeepCopy()
+	switch ref := changed.Spec.ClaimRef; {
+	case ref.UID != "":
+	case pvc != nil && pvc.Spec.VolumeName == name:
+		ref.UID = pvc.UID
+	default: // Without a UID, the member's next PVC would get the volume. No PVC has this one.
+		ref.UID = s.Etcd.UID
+	}
+	// The same patch stores the original policy, so a restart of the manager cannot lose it.
+	if policy = cmp.Or(policy, string(volume.Spec.PersistentVolumeReclaimPolicy)); policy != string(corev1.PersistentVolumeReclaimRetain) {
+		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, v1alpha1.AnnotationReclaimPolicy, policy)
+	}
+	changed.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
+	return r.keep(ctx, member, volume, changed)
+}
+
+// keep changes a volume, and lists it in the status.
+func (r *Reconciler) keep(ctx context.Context, member string, volume, changed *corev1.PersistentVolume) error {
+	status, until := &r.Out.Status.Repair, metav1.NewTime(r.State.Now().Add(keepFor))
+	kept := v1alpha1.KeptVolume{Member: member, Volume: volume.Name, ClaimUID: string(changed.Spec.ClaimRef.UID), Until: until}
+	listed := slices.IndexFunc(status.KeptVolumes, func(k v1alpha1.KeptVolume) bool { return k.Volume == kept.Volume })
+	if listed < 0 && len(status.KeptVolumes) >= maxKept {
 		return errTooManyKept
 	}
-	if policy := volume.Spec.PersistentVolumeReclaimPolicy; policy != corev1.PersistentVolumeReclaimRetain {
-		unchanged := cycle.Unchanged(volume.DeepCopy())
-		metav1.SetMetaDataAnnotation(&volume.ObjectMeta, v1alpha1.AnnotationReclaimPolicy, string(policy))
-		volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
-		if err := r.Client.Patch(ctx, volume, unchanged); err != nil {
+	if !equality.Semantic.DeepEqual(volume, changed) {
+		if err := r.Client.Patch(ctx, changed, cycle.Unchanged(volume)); err != nil {
 			return err
 		}
 	}
-	if !isListed {
+	switch {
+	case listed < 0:
 		status.KeptVolumes = append(status.KeptVolumes, kept)
 		r.Out.Inform(v1alpha1.EventVolumeRetained, fmt.Sprintf("Keeping the data of %s in PersistentVolume %s until %s.",
 			kept.Member, kept.Volume, conditions.Time(kept.Until.Time)))
+	case until.Sub(status.KeptVolumes[listed].Until.Time) > time.Hour || status.KeptVolumes[listed].ClaimUID != kept.ClaimUID:
+		status.KeptVolumes[listed] = kept // An earlier attempt has kept it.
 	}
 	return nil
 }

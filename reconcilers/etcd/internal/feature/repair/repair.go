@@ -259,7 +259,7 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	// The volume of a member that never started in this cluster may have the data of an earlier one.
 	mayBeOnlyCopy := s.IsCorrupt(m) || status.DataDisputed && !d.isDisposable || !m.Started && diagnose.IsStranded(s, ordinal)
 	if d.action == v1alpha1.RepairReplace && mayBeOnlyCopy {
-		if err := r.keepVolume(ctx, ordinal); err != nil {
+		if err := r.KeepVolume(ctx, ordinal); err != nil {
 			f := factsOf(s, ordinal, r.Memory.hasFreeNode)
 			r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(v1alpha1.Problem{
 				Cause:  fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data", pod.Name, d.text),

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -31,7 +32,7 @@ type Reconciler struct {
 func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 	s := r.State
 	var own []v1alpha1.EtcdBackup
-	change := riskyChange(s, r.Out.ReleaseHeld)
+	change, isNewRelease := riskyChange(s, r.Out.ReleaseHeld)
 	if change != "" {
 		var err error
 		if own, err = r.listBackups(ctx); err != nil {
@@ -50,20 +51,30 @@ func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 		change = "hibernation"
 	}
 	var skipped []string
+	isReleaseHeld := false
 	for _, b := range own {
+		// Another image may be what heals a cluster whose current one does not start.
+		holdsRelease := b.Spec.HoldChanges == nil && isNewRelease && s.IsImageVerified()
+		waiver := fmt.Sprintf("To continue without one, set spec.holdChanges of EtcdBackup %s to false.", b.Name)
+		// A scale-in needs a snapshot too, and a hibernated Etcd would wake with the new release.
+		holdsAll := ptr.Deref(b.Spec.HoldChanges, false) || holdsRelease && (isScalingIn(s) || s.Replicas() == 0)
 		switch why := guard.SnapshotFailure(&b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); {
 		case guard.Answered(request, b.Status.Snapshots, s.Clock.Now()):
 		case why == "":
 			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Waiting for EtcdBackup %s to take a snapshot before %s.", b.Name, change))
-		case b.Spec.HoldChanges:
-			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("The change is waiting for a snapshot. "+
-				"To continue without one, unset spec.holdChanges of EtcdBackup %s.", b.Name))
+		case holdsAll:
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "The change is waiting for a snapshot. "+waiver)
 			r.Out.Fail(v1alpha1.ErrSnapshotBefore, fmt.Sprintf("The snapshot before %s has not been taken yet. %s", change, why))
+		case holdsRelease: // Repairs and maintenance go on, because nobody may fix the backup for days.
+			isReleaseHeld = true
+			r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrSnapshotBefore,
+				fmt.Sprintf("Quorate waits for a snapshot before %s. %s %s", change, waiver, why))
 		default:
 			skipped = append(skipped, why)
 		}
 	}
-	request.Done = !r.Out.ChangesHeld
+	r.Out.ReleaseHeld = r.Out.ReleaseHeld || isReleaseHeld
+	request.Done = !r.Out.ChangesHeld && !isReleaseHeld
 	if request.Done && len(skipped) > 0 {
 		r.Out.Warn(v1alpha1.EventSnapshotSkipped, fmt.Sprintf("Continuing with %s without a snapshot. %s", change, strings.Join(skipped, " ")))
 	}
@@ -106,25 +117,31 @@ func (r *Reconciler) ReportSavedVersions(ctx context.Context) error {
 const beforeHibernation = "sleep"
 
 // riskyChange names the imminent change that a snapshot should precede, or is empty.
-func riskyChange(s *state.Observed, releaseHeld bool) string {
+func riskyChange(s *state.Observed, releaseHeld bool) (change string, isNewRelease bool) {
 	if !s.HasFormed() || s.SetReplicas() == 0 || diagnose.IsDecommissioned(s) {
-		return ""
+		return "", false
 	}
 	image, release := desired.RequestedImage(s)
 	changes := image != render.EtcdImageOf(s.Set) && (!release.Known() || release != render.ReleaseOf(s.Set))
-	switch op := s.Etcd.Status.ScaleOperation; {
+	isNewRelease = changes && !releaseHeld && s.Running().Reaches(release) == nil
+	switch {
 	case s.Replicas() == 0:
-		return beforeHibernation
-	case changes && !releaseHeld && s.Running().Reaches(release) == nil:
+		return beforeHibernation, isNewRelease
+	case isNewRelease:
 		// A downgrade gets two snapshots, because only the second can be restored into the older release.
 		if s.Running().Downgrades(release) {
-			return "the downgrade for " + image
+			return "the downgrade for " + image, true
 		}
-		return "the change to " + image
-	case op != nil && op.Type == v1alpha1.ScaleIn:
-		return fmt.Sprintf("the scale-in to %d members", op.To)
+		return "the change to " + image, true
+	case isScalingIn(s):
+		return fmt.Sprintf("the scale-in to %d members", s.Etcd.Status.ScaleOperation.To), false
 	}
-	return ""
+	return "", false
+}
+
+func isScalingIn(s *state.Observed) bool {
+	op := s.Etcd.Status.ScaleOperation
+	return op != nil && op.Type == v1alpha1.ScaleIn
 }
 
 // requestSnapshot returns status.snapshotRequest, which the backup controller answers. It replaces a

@@ -53,7 +53,7 @@ func TestRiskyChange(t *testing.T) {
 	} {
 		s := healthy()
 		tt.change(s)
-		got := riskyChange(s, false)
+		got, _ := riskyChange(s, false)
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}

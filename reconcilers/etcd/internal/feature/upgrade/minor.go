@@ -8,15 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -48,7 +44,7 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		}
 	case requested.Minor == target.Minor:
 		why = whyUnconverted(s, target)
-	case requested.Minor > max(current.Minor, running.Cluster.Minor) && !target.Known() && isImageVerified(s):
+	case requested.Minor > max(current.Minor, running.Cluster.Minor) && !target.Known() && s.IsImageVerified():
 		// If no member serves with the current image, another image may be what heals the cluster.
 		why = whyUnhealthy(s)
 	}
@@ -56,13 +52,6 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: %s", requested, diagnose.WithPeriod(why)))
 	}
 	return nil
-}
-
-// isImageVerified reports whether a ready pod runs the template's etcd image, whatever else has changed since.
-func isImageVerified(s *state.Observed) bool {
-	return slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {
-		return conditions.IsPodReady(&p) && render.ImagesOf(p.Annotations, &p.Spec).Etcd == render.EtcdImageOf(s.Set)
-	}) || s.IsTemplateVerified() // An admission policy may have rewritten the images of an earlier release's pods.
 }
 
 const noAnswer = "the members do not respond"

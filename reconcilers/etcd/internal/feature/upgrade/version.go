@@ -42,8 +42,8 @@ func (r *Reconciler) RecordDefaults(context.Context) error {
 		guard.ReleaseOf(spec.Version), guard.ReleaseInImage(spec.Image), guard.ReleaseInImage(render.EtcdImageOf(s.Set)), guard.ReleaseOf(desired.DefaultRelease),
 	}
 	r.Out.Status.Version = v1alpha1.Release(releases[slices.IndexFunc(releases, guard.Release.Known)].String())
-	// The clients of an existing cluster may rely on its history.
-	if s.Set == nil && !s.HasFormed() && s.JoiningSource() == nil && s.Etcd.Spec.Storage.AdoptClusterID == "" {
+	// The clients of a cluster that this Etcd joins may rely on its history. Adopted volumes are those of an Etcd, which had the default too.
+	if (s.Set == nil || !s.Owns(s.Set)) && !s.HasFormed() && s.JoiningSource() == nil {
 		r.Out.Status.AutoCompaction = &v1alpha1.AutoCompaction{Mode: v1alpha1.CompactionPeriodic, Retention: "1h"}
 	}
 	return nil

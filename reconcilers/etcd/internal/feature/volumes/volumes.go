@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -51,6 +52,9 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 	if !r.Enabled || s.ViewErr == nil || remote.IsMisconfigured(s.ViewErr) || !s.HasFormed() || status.Recovery != nil || s.Replicas() == 0 || diagnose.IsDecommissioned(s) {
 		return nil
 	}
+	if isStartingRestoredCluster(s) {
+		return nil
+	}
 	status.Disks = make([]v1alpha1.MemberDisk, min(s.Recorded().Size(), render.MaxOrdinals))
 	parallel.For(len(status.Disks), func(i int) {
 		status.Disks[i] = v1alpha1.MemberDisk{Name: s.Names.Pod(i), State: v1alpha1.DiskUnknown}
@@ -63,6 +67,17 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 		r.Out.FailFirst(v1alpha1.ErrVolumesLost, r.Out.Explain(lost))
 	}
 	return nil
+}
+
+// firstStartTime is how long the first member of a restored cluster may take to respond.
+const firstStartTime = 2 * time.Minute
+
+// isStartingRestoredCluster reports whether the volumes may be empty only because the data of spec.etcd.restoreFrom has not reached
+// them yet. An operation has status.recovery for that time.
+func isStartingRestoredCluster(s *state.Observed) bool {
+	founder := s.Pod(0)
+	isNew := founder == nil || s.Clock.Since(founder.CreationTimestamp.Time) < firstStartTime
+	return s.Names.Settings().RestoreFrom != nil && len(s.Etcd.Status.Members) == 0 && isNew
 }
 
 // awaitsRetainedVolume reports whether a member's data is on a retained volume that its PVC does not have.

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -77,4 +79,27 @@ func (r *Reconciler) isPDBRaised(ctx context.Context) bool {
 	pdb, _ := cycle.Get[policyv1.PodDisruptionBudget](ctx, r.Apply.Client, client.ObjectKeyFromObject(r.State.Etcd))
 	return pdb != nil && r.State.Owns(pdb) && pdb.Spec.MinAvailable != nil &&
 		pdb.Spec.MinAvailable.IntValue() > desired.PDB(r.State).Spec.MinAvailable.IntValue()
+}
+
+// IsolateWrongData tells the agents of a paused Etcd which data to keep from clients and from joining members. The rest of their
+// configuration stays as it is.
+func (r *Reconciler) IsolateWrongData(ctx context.Context) error {
+	s := r.State
+	if found := s.Etcd.Status.Repair; found.LastMismatch.IsZero() && len(found.CorruptMembers) == 0 {
+		return nil
+	}
+	current, err := cycle.Get[corev1.ConfigMap](ctx, r.Live, s.Names.Key(s.Names.ConfigMap()))
+	if current == nil || !s.Owns(current) {
+		return r.Out.Tolerate(err)
+	}
+	wanted, err := desired.ConfigMap(s, nil)
+	if err != nil {
+		return r.Out.Tolerate(err)
+	}
+	isFinding := func(key, _ string) bool { return key == agent.CorruptMembersFile || key == agent.JoinHoldFile }
+	maps.DeleteFunc(wanted.Data, func(key, value string) bool { return !isFinding(key, value) })
+	maps.DeleteFunc(current.Data, isFinding)
+	maps.Copy(wanted.Data, current.Data)
+	_, err = r.Apply.Apply(ctx, wanted)
+	return r.Out.Tolerate(err)
 }
