@@ -11,7 +11,7 @@ variables:
     [self.spec.objectStore.?endpoint.orValue(''), self.spec.objectStore.bucket, self.spec.objectStore.?prefix.orValue('')]
 - name: others
   expression: |
-    live.backups.filter(b, b.metadata.name != self.metadata.name && b.spec.clusterRef == self.spec.clusterRef
+    live.backups.filter(b, b.spec.clusterRef == self.spec.clusterRef
       && [b.spec.objectStore.?endpoint.orValue(''), b.spec.objectStore.bucket, b.spec.objectStore.?prefix.orValue('')] == variables.place)
 # A pair from before this rule can still be edited, so the stored backup's place passes.
 expression: |

@@ -42,3 +42,10 @@ cases:
   old: {spec: {etcd: null}, status: null}
   patch: {spec: {replicas: 5}}
   expect: allow
+- name: the stored errors count, not those that are sent
+  raw: true
+  old: {spec: {etcd: {peerPort: 2380, restoreFrom: null}}, status: {clusterID: null, lastErrors: [{code: ERR_EARLIER_DATA}]}}
+  patch:
+    spec: {etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, target: {latest: true}}}}
+    status: {lastErrors: null}
+  expect: allow

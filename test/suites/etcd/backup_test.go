@@ -31,31 +31,41 @@ type vault struct {
 	credentials map[string]string
 }
 
-func (p *plant) backUp() *vault {
+func (p *plant) backUp(edits ...func(*v1alpha1.EtcdBackupSpec)) *vault {
 	p.t.Helper()
 	server, err := s3.StartSelected(p.t.Context(), p.t.TempDir())
 	must(p.t, err)
 	p.t.Cleanup(func() { _ = server.Stop() }) // a test may have stopped it
-	v := p.backUpTo(v1alpha1.ObjectStore{Endpoint: server.Endpoint, Bucket: s3.Bucket}, map[string]string{"accessKeyID": s3.AccessKeyID, "secretAccessKey": s3.SecretAccessKey})
+	credentials := map[string]string{"accessKeyID": s3.AccessKeyID, "secretAccessKey": s3.SecretAccessKey}
+	v := p.backUpTo(v1alpha1.ObjectStore{Endpoint: server.Endpoint, Bucket: s3.Bucket}, credentials, edits...)
 	v.Server = server
 	return v
 }
 
-// backUpTo creates the EtcdBackup for a store that is running. The vault has no Server.
-func (p *plant) backUpTo(at v1alpha1.ObjectStore, credentials map[string]string) *vault {
+func continuously(spec *v1alpha1.EtcdBackupSpec) {
+	spec.Continuous = &v1alpha1.ContinuousBackup{Interval: metav1.Duration{Duration: 5 * time.Second}}
+}
+
+// backUpTo creates the EtcdBackup for a store that is running, and waits for its first snapshot. The vault has no Server.
+func (p *plant) backUpTo(at v1alpha1.ObjectStore, credentials map[string]string, edits ...func(*v1alpha1.EtcdBackupSpec)) *vault {
 	p.t.Helper()
 	identity, err := age.GenerateX25519Identity()
 	must(p.t, err)
 	at.CredentialsRef.Name = "vault"
 	v := &vault{p: p, identity: identity.String(), at: at, credentials: credentials}
 	from := v.openTo(p, "")
-	must(p.t, admin.Create(p.t.Context(), &v1alpha1.EtcdBackup{
+	b := &v1alpha1.EtcdBackup{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: "yearly"},
 		Spec: v1alpha1.EtcdBackupSpec{
 			EtcdRef: v1alpha1.LocalRef{Name: p.name}, Schedule: fmt.Sprintf("0 0 1 %d *", time.Now().AddDate(0, 6, 0).Month()),
 			ObjectStore: from.ObjectStore, IdentityRef: from.IdentityRef,
 		},
-	}))
+	}
+	for _, edit := range edits {
+		edit(&b.Spec)
+	}
+	must(p.t, admin.Create(p.t.Context(), b))
+	v.until("the first snapshot", func(s v1alpha1.TalosEtcdBackupStatus) bool { return len(s.Snapshots) > 0 })
 	return v
 }
 
@@ -136,10 +146,10 @@ func TestSnapshotsBeforeChanges(t *testing.T) {
 	}
 	p.scale(1)
 	p.settled(1)
-	wantNewest(1, 3, "3.6.0")
+	wantNewest(2, 3, "3.6.0")
 	p.change(`{"etcd":{"version":"3.7.3"}}`)
 	p.settled(1)
-	wantNewest(2, 1, "3.6.0")
+	wantNewest(3, 1, "3.6.0")
 	p.put("awake")
 	p.scale(0)
 	p.shows("status.replicas=0")

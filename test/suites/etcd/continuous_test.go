@@ -40,8 +40,7 @@ func (v *vault) records(revision int64, snapshots int) v1alpha1.TalosEtcdBackupS
 func TestRecordingOutlastsNewCredentials(t *testing.T) {
 	t.Parallel()
 	p := newSecured(t, 1, "tls: {peers: false}, auth: {rootPasswordSecretRef: {name: root}}")
-	v := p.backUp()
-	v.patch(`{"continuous":{"interval":"5s"}}`)
+	v := p.backUp(continuously)
 	first := v.records(1, 1).Continuous.Ranges[0].FromRevision
 	recordsOn := func(password string) {
 		t.Helper()
@@ -86,13 +85,12 @@ func TestContinuousBackup(t *testing.T) {
 		defer restartControllers(t)
 		do()
 	}
-	first, v := put(), p.backUp()
+	first, v := put(), p.backUp(continuously)
 	segments := func() int {
 		names, err := filepath.Glob(v.path("changes-*"))
 		must(t, err)
 		return len(names)
 	}
-	v.patch(`{"continuous":{"interval":"5s"}}`)
 	v.records(first, 1)
 	last := put()
 	idleSince, uploaded := v.records(last, 1).Continuous.RecordedUntil.Time, segments()

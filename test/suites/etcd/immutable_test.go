@@ -42,9 +42,10 @@ func TestBucketThatNeverForgets(t *testing.T) {
 		return s3.Fault{}
 	})
 	p := newPlant(t, 1)
-	v := p.backUpTo(v1alpha1.ObjectStore{Endpoint: proxy.URL, Bucket: s3.Bucket}, map[string]string{"accessKeyID": s3.AccessKeyID, "secretAccessKey": s3.SecretAccessKey})
+	credentials := map[string]string{"accessKeyID": s3.AccessKeyID, "secretAccessKey": s3.SecretAccessKey}
+	v := p.backUpTo(v1alpha1.ObjectStore{Endpoint: proxy.URL, Bucket: s3.Bucket}, credentials, continuously)
 	v.Server = server
-	v.patch(`{"retention":1,"continuous":{"interval":"5s"}}`)
+	v.patch(`{"retention":1,"keep":{}}`)
 	v.awaitRecorded(1, time.Time{})
 	v.awaitRestoreReady()
 

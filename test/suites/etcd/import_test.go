@@ -35,8 +35,7 @@ func TestImportIsRestoredByName(t *testing.T) {
 	p.quorate("backup import yearly "+database, 1, "has no checksum", "--member-database")
 	p.quorate("backup import yearly --member-database "+cut, 1, "is truncated")
 	p.quorate("backup import yearly --member-database "+database, 0, "may lack the cluster's last writes", "verified 50 keys")
-	p.quorate("restore etcd main --override", 1, "lists a snapshot that was taken")
-	taken := v.take()
+	taken := v.get().Status.Snapshots[0].Name
 	v.patch(`{"retention":1,"compression":"zstd"}`)
 	p.quorate("backup import yearly --member-database "+packed, 0, "verified 50 keys")
 	listed := v.get().Status.AllSnapshots()

@@ -159,8 +159,7 @@ func TestRestoreKeys(t *testing.T) {
 func TestRestoreKeysAtATime(t *testing.T) {
 	t.Parallel()
 	p := newPlant(t, 1)
-	k, v := keyspace{p, p.client()}, p.backUp()
-	v.patch(`{"continuous":{"interval":"5s"}}`)
+	k, v := keyspace{p, p.client()}, p.backUp(continuously)
 	v.records(k.do(clientv3.OpPut("first", "")), 1)
 	written := v.records(k.fill(20, 10, 5), 1).Continuous.Ranges[0].To
 	at := v.until("a later second", func(s v1alpha1.TalosEtcdBackupStatus) bool { return s.Continuous.Ranges[0].To.After(written.Time) }).Continuous.Ranges[0].To

@@ -23,7 +23,7 @@ func TestEntriesOfAnOlderEtcd(t *testing.T) {
 	v := p.backUp()
 	must(t, p.setVersion("3.6.16"))
 	p.arrives("3.6.16")
-	if all := v.get().Status.Snapshots; len(all) != 2 || all[0].Revision != keys+1 || !slices.Equal(p.statusIDs(), ids) {
+	if all := v.get().Status.Snapshots; len(all) != 3 || all[0].Revision != keys+1 || !slices.Equal(p.statusIDs(), ids) {
 		t.Errorf("the snapshots are %+v, and the members were %v and are %v", all, ids, p.statusIDs())
 	}
 	second := v.get().Status.Snapshots[0].Name

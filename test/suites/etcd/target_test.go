@@ -53,7 +53,7 @@ func TestRestoreToARevision(t *testing.T) {
 	p.deletePrefix("/orders/")
 	p.put("later")
 	v := p.backUp()
-	base := v.take()
+	base := v.get().Status.Snapshots[0].Name
 	last, _ := p.contents()
 
 	old := p.oneLineage(3)
@@ -93,8 +93,7 @@ func (v *vault) awaitRecorded(revision int64, at time.Time) {
 func TestRestoreToATime(t *testing.T) {
 	t.Parallel()
 	p := newPlant(t, 1)
-	v := p.backUp()
-	v.patch(`{"continuous":{"interval":"5s"}}`)
+	v := p.backUp(continuously)
 	v.awaitRecorded(1, time.Time{})
 	v.awaitRestoreReady()
 	p.put("orders")
