@@ -37,6 +37,7 @@ packages:
       TestDeletedPersistentVolumesAreRecreated: 5
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestDrainsWaitDuringADispute: 9
+      TestEmergencyPageWithAStoreInsideTheCluster: 5
       TestHighUserIDs: 4
       TestLearnerJoinsAfterItsSnapshotHangs: 6
       TestLeasedKeysOutliveARestore: 11

@@ -164,7 +164,7 @@ func TestSilentMembersAreGivenUpByNameAlone(t *testing.T) {
 
 func TestRestoreInPlace(t *testing.T) {
 	t.Parallel()
-	restoreInPlace(t, (*plant).backUp)
+	restoreInPlace(t, func(p *plant) *vault { return p.backUp() })
 }
 
 func restoreInPlace(t *testing.T, backUp func(*plant) *vault) {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,7 +16,10 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/manual"
 )
 
@@ -91,5 +95,41 @@ spec: {etcdRef: {name: orders}, schedule: "@weekly", `+strings.Replace(store, "s
 	isSame := func(a, b *mvccpb.KeyValue) bool { return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) }
 	if deleted.Deleted != keys || !slices.EqualFunc(before.Kvs, after.Kvs, isSame) {
 		t.Errorf("%d keys were deleted, and the %d that are there differ from them", deleted.Deleted, after.Count)
+	}
+}
+
+// The command line resolves no Service name here, as on a user's machine.
+func TestEmergencyPageWithAStoreInsideTheCluster(t *testing.T) {
+	e := ordersIn(t, "inside")
+	backUpContinuously(t, e)
+	c, err := e.Connect(t.Context())
+	must(t, err)
+	defer func() { must(t, c.Close()) }()
+	_, err = c.Put(within(t, time.Minute), "/orders/1", "paid")
+	must(t, err)
+	awaitRecorded := func(until time.Time) {
+		must(t, cluster.Until(within(t, limit), "the recording", func(ctx context.Context) error {
+			var b v1alpha1.EtcdBackup
+			_, err := c.Put(ctx, "/heartbeat", "")
+			err = errors.Join(err, shared.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: "weekly"}, &b))
+			if err == nil && !b.Status.Continuous.RecordedUntil.After(until) {
+				return errNotYet
+			}
+			return err
+		}))
+	}
+	moment := time.Now().Add(3 * time.Second)
+	awaitRecorded(moment.Add(10 * time.Second)) // The command needs some seconds to start.
+	_, err = c.Delete(within(t, time.Minute), "/orders/", clientv3.WithPrefix())
+	must(t, err)
+	awaitRecorded(time.Now())
+
+	page, err := manual.Read(shared.Root(), "docs/emergency.md")
+	must(t, err)
+	i := slices.IndexFunc(page.Blocks, func(b manual.Block) bool { return strings.HasPrefix(b.Text, "quorate restore keys orders") })
+	ago := "--time " + time.Since(moment).Round(time.Second).String()
+	typeLine(t, strings.NewReplacer("--revision 48100", ago, "orders-hourly", "weekly -n inside").Replace(page.Blocks[i].Text))
+	if got, err := c.Get(within(t, time.Minute), "/orders/1"); err != nil || got.Count != 1 {
+		t.Errorf("the key is not back: %v", err)
 	}
 }
