@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -279,10 +280,15 @@ func TestRebuildOfAnEarlierReleaseFinishes(t *testing.T) {
 
 func TestHealthyRebuildReportsNoLostVolumes(t *testing.T) {
 	l, _ := fromSnapshot(t)
-	for end := l.clock.Now().Add(restoreTakes); l.clock.Now().Before(end); l.pass() {
-		if e := l.etcd(); strings.Contains(edits.Says(e.Status), "ERR_VOLUMES_LOST") || e.Status.RecoveryCommand != "" {
+	dial := l.r.Dial
+	l.failDials(context.DeadlineExceeded) // The first member takes some time to start.
+	l.passUntil("a member's pod", func() bool { return l.pod(0) != nil })
+	for range 4 {
+		if l.pass(); strings.Contains(edits.Says(l.etcd().Status), "ERR_VOLUMES_LOST") || l.etcd().Status.RecoveryCommand != "" {
 			l.fatal("a recovery is advised")
 		}
 	}
+	l.r.Dial = dial
+	l.reconcileRestore(restoreTakes)
 	l.wantReady()
 }

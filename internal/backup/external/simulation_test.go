@@ -174,6 +174,7 @@ func TestDataSurvivesAMassDeletionAndAWeekOfHourlySnapshots(t *testing.T) {
 				w := s.sites[0]
 				passHours := func(hours, writes int) {
 					for range hours {
+						s.compact(w)
 						s.write(w, writes)
 						w.offset.Add(int64(time.Hour))
 						w.RequestCycle(0)
