@@ -171,11 +171,10 @@ func deleteSnapshot(ctx context.Context, r changes.Archive, e backup.Entry, reco
 	if i := slices.IndexFunc(records, func(record changes.Parts) bool { return record.Name == e.Name }); i >= 0 {
 		return true, r.DeleteRecord(ctx, records[i])
 	}
-	// A listing may spell a version differently, or round a time.
-	switch now, err := r.Store.Stat(ctx, e.MetaObject.Name); {
-	case err != nil && !errors.Is(err, store.ErrNotFound):
+	// Somebody may have stored another snapshot under that name since the listing.
+	if data, _, err := store.ReadSmall(ctx, r.Store, e.MetaObject.Name); err != nil && !errors.Is(err, store.ErrNotFound) {
 		return false, err
-	case err == nil && now.Modified.Sub(e.MetaObject.Modified) > time.Second:
+	} else if now, _ := snapshot.DecodeMeta(data); err == nil && now.Sum != e.Sum {
 		return false, fmt.Errorf("%s: %w", e.MetaObject.Name, store.ErrChanged)
 	}
 	if err := r.Store.Delete(ctx, e.Name); err != nil {

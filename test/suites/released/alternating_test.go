@@ -84,7 +84,8 @@ func (p *sharedPrefix) args(line string) []string {
 }
 
 func (p *sharedPrefix) runLine(flags string) string {
-	return fmt.Sprintf("run --name node --writer node --retention 2 --min-free 0 --endpoints %s %s", p.member.ClientURL, flags)
+	// With the default for keep, the release would take the snapshots for those of another command, and leave them.
+	return fmt.Sprintf("run --name node --writer node --retention 2 --keep-daily 0 --min-free 0 --endpoints %s %s", p.member.ClientURL, flags)
 }
 
 func (p *sharedPrefix) try(program, line string) (stdout, stderr string, _ error) {
