@@ -27,6 +27,8 @@ type drop struct {
 	after Entry
 }
 
+func (d drop) keysBefore() int64 { return d.before[len(d.before)-1].Keys }
+
 // keptForDrops returns the names of the snapshots that stay because of mass deletions.
 func (c Catalog) keptForDrops(now time.Time) map[string]bool {
 	names, counted := map[string]bool{}, without(c.Taken, func(e Entry) bool { return e.InParts }) // Parts have no number of keys.
@@ -38,7 +40,7 @@ func (c Catalog) keptForDrops(now time.Time) map[string]bool {
 	drops := findDrops(without(counted, func(e Entry) bool { return e.IsOfOtherWriter || c.isOfEarlierEtcd(e) }))
 	drops = slices.DeleteFunc(drops, func(d drop) bool { return now.Sub(d.after.Time) >= dropAge })
 	slices.Reverse(drops) // Of equal drops, the newest stay.
-	slices.SortStableFunc(drops, func(a, b drop) int { return cmp.Compare(b.before[0].Keys, a.before[0].Keys) })
+	slices.SortStableFunc(drops, func(a, b drop) int { return cmp.Compare(b.keysBefore(), a.keysBefore()) })
 	for _, d := range drops[:min(len(drops), maxDrops)] {
 		names[d.after.Name] = true
 		for _, e := range d.before {

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,21 +78,28 @@ func TestNewVersionWaitsForASnapshot(t *testing.T) {
 }
 
 func TestRetainedVolumeOfAGivenUpMemberIsKeptToo(t *testing.T) {
-	l := lifeWithVolumes(t, 3)
-	b, volume := l.withBackup(), l.volume(2)
-	// The member's PVC was deleted, and the volume waits for a new one.
-	volume.Spec.PersistentVolumeReclaimPolicy, volume.Spec.ClaimRef.UID, l.claim(2).Spec.VolumeName = corev1.PersistentVolumeReclaimRetain, "", ""
-	l.etcd().Status.RetainedVolumes = []v1alpha1.RetainedVolume{{Member: "main-2", Volume: volume.Name, ReclaimPolicy: "Delete"}}
-	*l.diskOf(1) = played{}
-	l.stopNode(2)
-	l.kubernetes()
-	op := l.restore(b.add(1, nil))
-	op.Spec.Without = []string{"main-2"}
-	l.reconcileRestore(restoreTakes)
-	l.wantPhase(op, v1alpha1.PhaseCompleted, "")
-	volume = one[*corev1.PersistentVolume](l.apiStore, volume.Name)
-	if volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain || volume.Spec.ClaimRef.UID == "" ||
-		volume.Annotations[v1alpha1.AnnotationReclaimPolicy] != "Delete" {
-		t.Errorf("the volume is %+v", volume)
+	// With a full list in the status, the volume cannot be kept for just a week.
+	for listed, policyAfterAWeek := range map[int]string{0: "Delete", 32: ""} {
+		l := lifeWithVolumes(t, 3)
+		b, volume, status := l.withBackup(), l.volume(2), &l.etcd().Status
+		// The member's PVC was deleted, and the volume waits for a new one.
+		volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
+		volume.Spec.ClaimRef.UID, l.claim(2).Spec.VolumeName = "", ""
+		status.RetainedVolumes = []v1alpha1.RetainedVolume{{Member: "main-2", Volume: volume.Name, ReclaimPolicy: "Delete"}}
+		other := v1alpha1.KeptVolume{Volume: l.volume(0).Name, ClaimUID: string(l.claim(0).UID)}
+		other.Until.Time = l.clock.Now().Add(time.Hour)
+		status.Repair.KeptVolumes = slices.Repeat([]v1alpha1.KeptVolume{other}, listed)
+		*l.diskOf(1) = played{}
+		l.stopNode(2)
+		l.kubernetes()
+		op := l.restore(b.add(1, nil))
+		op.Spec.Without = []string{"main-2"}
+		l.reconcileRestore(restoreTakes)
+		l.wantPhase(op, v1alpha1.PhaseCompleted, "")
+		volume = one[*corev1.PersistentVolume](l.apiStore, volume.Name)
+		if volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain || volume.Spec.ClaimRef.UID == "" ||
+			volume.Annotations[v1alpha1.AnnotationReclaimPolicy] != policyAfterAWeek {
+			t.Errorf("with %d kept volumes, the volume is %+v", listed, volume)
+		}
 	}
 }

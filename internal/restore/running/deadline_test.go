@@ -3,6 +3,7 @@ package running
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -265,6 +266,24 @@ func TestQuorumThatIsLostDuringTheWriteStopLeadsToTheDisks(t *testing.T) {
 		got, err := job.Run(t.Context())
 		if pinned := got.Marker.Pinned; got.Outcome != Done || pinned.Undo != "disk" || pinned.UndoWarning != "" {
 			t.Errorf("got %q (%s, %v) and %+v, want Done with the disks as the safety snapshot", got.Outcome, got.Why, err, pinned)
+		}
+	})
+}
+
+// The etcd that serves again may be an empty one, so the disk's snapshot may be the only copy.
+func TestFinalSnapshotSparesTheSnapshotOfADisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlay()
+		p.prepare = func(_ *world, m *restore.Marker) {
+			m.Pinned.Undo, m.Disks = "disk", []restore.DiskRecord{{Address: m.Nodes[0].Address, Snapshot: "disk"}}
+		}
+		p.begin()
+		job := p.second(p.desk.id, false)
+		safety := &fakeSafety{catchUp: func() (string, error) { return "disk", nil }, during: func() error { return nil }}
+		job.Safety = safety
+		got, err := job.Run(t.Context())
+		if got.Outcome != Done || got.Marker.Pinned.Undo != "final" || len(got.Marker.Disks) > 0 || slices.Contains(safety.calls, "supersede disk") {
+			t.Errorf("got %q (%s, %v) with the disks %v, after the calls %q", got.Outcome, got.Why, err, got.Marker.Disks, safety.calls)
 		}
 	})
 }

@@ -114,11 +114,12 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 	}
 	if failure == nil {
 		r.safetyPhase, r.marker.Pinned.UndoWarning = safetyFinal, ""
+		err := r.pinSnapshot(ctx, name) // It still needs the records, to spare a disk's snapshot.
 		// A disk that was copied during an earlier loss of the quorum has changed since, and that must not block a resumption.
 		r.marker.Disks = slices.DeleteFunc(r.marker.Disks, func(d restore.DiskRecord) bool {
 			return slices.ContainsFunc(r.servingNodes(), func(n restore.Node) bool { return n.Address == d.Address })
 		})
-		return r.pinSnapshot(ctx, name)
+		return err
 	}
 	r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
 	if r.stop == nil || !r.stop.followsWipe && len(r.servingNodes()) == 0 { // etcd has no quorum, and the restore is its cure.

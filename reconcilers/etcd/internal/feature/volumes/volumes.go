@@ -187,6 +187,11 @@ func (r *Reconciler) reconcileVolume(ctx context.Context, retained v1alpha1.Reta
 		if slices.ContainsFunc(r.Out.Status.Repair.KeptVolumes, func(kept v1alpha1.KeptVolume) bool { return kept.Volume == volume.Name }) {
 			return true, nil // A repair relies on Retain.
 		}
+		if isUnneeded && s.IsReplacingCluster() { // The member is given up, and the attempt to keep its volume for a week has failed.
+			r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("PersistentVolume %s has the data of %s, and keeps the reclaim policy "+
+				"Retain. Delete it and its storage yourself once you no longer need them.", volume.Name, retained.Member))
+			return true, r.release(ctx, volume, string(corev1.PersistentVolumeReclaimRetain))
+		}
 		// A CSI provisioner drops its finalizer at Retain, and adds none to a Terminating volume.
 		if isTerminating && retained.ReclaimPolicy != string(corev1.PersistentVolumeReclaimRetain) {
 			r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("The data of %s on PersistentVolume %s is no longer needed%s. "+
