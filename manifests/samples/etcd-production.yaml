@@ -38,7 +38,7 @@ spec:
   etcdRef: {name: payments}
   schedule: "@hourly"
   compression: zstd
-  # Without keep, only the last 48 snapshots are retained.
+  # Retained beside the last 48 snapshots. The default has no monthly ones.
   keep: {daily: 7, weekly: 4, monthly: 6}
   # Also records the changes between snapshots.
   continuous: {interval: 30s, window: 24h}

@@ -36,11 +36,13 @@ func TestManualOfProduction(t *testing.T) {
 		kubectlLater(t, "delete", "--ignore-not-found", "secret/own-server", "secret/own-root", "secret/own-peer")
 	})
 	kubectl(t, "apply", "-f", sample)
-	s.settle(3)
+	// The sample's store is a placeholder, and the Etcd starts only once its backup has seen that there is no earlier data.
+	kubectl(t, "wait", "--for=jsonpath={.status.lastErrors[0].code}=ERR_EARLIER_DATA", "--timeout=3m", "etcd/payments")
 	startStore(t)
 	patch, err := yaml.YAMLToJSON([]byte("{spec: {" + store + "}}"))
 	must(t, err)
 	kubectl(t, "patch", "etcdbackup/payments-hourly", "--type=merge", "-p", string(patch))
+	s.settle(3)
 	for _, line := range commands[len(commands)-2:] {
 		typeLine(t, line)
 	}
