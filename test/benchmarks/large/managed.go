@@ -125,7 +125,16 @@ spec: {etcdRef: {name: %[1]s}, schedule: %[2]q, %[3]s}`, m.Name, rarely, m.store
 	if err != nil {
 		return err
 	}
-	return awaitListed(ctx, m.nodes.Client, &v1alpha1.EtcdBackup{ObjectMeta: m.meta()}, m.snapshot)
+	backup := &v1alpha1.EtcdBackup{ObjectMeta: m.meta()}
+	if err := awaitListed(ctx, m.nodes.Client, backup, m.snapshot); err != nil {
+		return err
+	}
+	return follow(ctx, m.nodes.Client, backup, func(b *v1alpha1.EtcdBackup) string {
+		if len(b.Status.AllSnapshots()) < 2 {
+			return "waiting for the first snapshot, which would slow down the measurement"
+		}
+		return ""
+	})
 }
 
 func (m *managed) settle(ctx context.Context) error {
