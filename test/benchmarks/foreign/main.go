@@ -1,9 +1,9 @@
 // Command foreign measures what Quorate's admission costs objects that are not its own. It deletes pods, scales a StatefulSet,
 // sends a kubelet's heartbeats and labels a Node, at two API servers in turn, one with Quorate and one without.
 //
-// For pods and StatefulSets, most of the cost is the API server matching each request: the ratios are 1.08 with the manager
-// stopped, about 1.05 without the policies, and 1.01 without the webhooks too. Neither
-// matchPolicy: Exact nor a single match condition for the scale webhook changes them.
+// For pods and StatefulSets, most of the cost is the API server matching each request against the policies and the webhooks. It
+// parses a policy's selectors for every request, so the bindings have them. Neither matchPolicy: Exact nor a single match
+// condition for the scale webhook changes the ratios.
 //
 // It prints every latency as JSON, and `make bench` makes ratios of them.
 package main
