@@ -106,7 +106,7 @@ func TestFullCatalogStopsNoBackupAndIsPruned(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(w.dir, m.Name), []byte("x"), 0o600))
 		must(t, os.WriteFile(filepath.Join(w.dir, metaOf(m.Name)), data, 0o600))
 	}
-	w.r.Log, w.broken["remove"] = logr.Discard(), store.ErrDenied
+	w.r.Log, w.broken["delete"] = logr.Discard(), store.ErrDenied
 	w.after(30 * time.Minute)
 	if listed := w.listed(); len(listed) == 0 || listed[0] != noon || len(w.files()) != 2*601 {
 		t.Fatalf("%d snapshots are listed, and %d objects are stored", len(listed), len(w.files()))
