@@ -226,8 +226,8 @@ func (f *factory) restore(t *testing.T) {
 	until(t, "the backup to go on", func(ctx context.Context) error {
 		backup := &v1alpha1.TalosEtcdBackup{}
 		err := f.Client.Get(ctx, key("daily"), backup)
-		if s := backup.Status; err == nil && (len(s.Snapshots) != 3 || s.Snapshots[1].InParts || s.ObservedBackupRequest == "") {
-			err = fmt.Errorf("want only the requested snapshot, the merged safety snapshot and the one after the restore, got %+v", s)
+		if s := backup.Status; err == nil && (len(s.Snapshots) != 4 || s.Snapshots[1].InParts || s.ObservedBackupRequest == "") {
+			err = fmt.Errorf("want the first and the requested snapshot, the merged safety snapshot and the one after it, got %+v", s)
 		}
 		return err
 	})
