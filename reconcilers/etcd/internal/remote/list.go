@@ -33,7 +33,7 @@ func serviceHeadStart(s *state.Observed) time.Duration {
 		return serviceTimeout // A member that answered first would hide the error, and unblock membership changes.
 	case !s.IsTrue(v1alpha1.ConditionQuorate):
 		return 0 // The Service probably has no endpoints.
-	case status.ScaleOperation != nil && status.ScaleOperation.Type == v1alpha1.ScaleIn:
+	case s.IsScalingIn():
 		return 0 // The Service still leads to members that have just been removed.
 	}
 	return serviceTimeout

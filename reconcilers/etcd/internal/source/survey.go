@@ -2,16 +2,14 @@ package source
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"slices"
 	"time"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -86,13 +84,12 @@ func pauseAfter(r backup.Rebuild) time.Duration {
 
 // otherStores returns those of the Etcd's backups, except that of spec.etcd.restoreFrom.
 func (r *Source) otherStores(ctx context.Context) (all []otherStore, _ error) {
-	var backups v1alpha1.EtcdBackupList
-	if err := r.Live.List(ctx, &backups, client.InNamespace(r.State.Etcd.Namespace)); err != nil {
-		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
+	backups, err := observe.BackupsOf(ctx, r.Live, r.State.Etcd)
+	if err != nil {
+		return nil, err
 	}
-	for _, b := range backups.Items {
-		isSame := b.Spec.ObjectStore == r.restoreFrom.ObjectStore && b.Spec.IdentityRef == r.restoreFrom.IdentityRef
-		if b.Spec.EtcdRef.Name == r.State.Etcd.Name && !isSame {
+	for _, b := range backups {
+		if b.Spec.ObjectStore != r.restoreFrom.ObjectStore || b.Spec.IdentityRef != r.restoreFrom.IdentityRef {
 			all = append(all, otherStore{b.Name, b.Spec.ObjectStore, b.Spec.IdentityRef})
 		}
 	}

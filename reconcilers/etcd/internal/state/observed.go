@@ -249,6 +249,12 @@ func (s *Observed) IsScalingOut() bool {
 	return op != nil && op.Type == v1alpha1.ScaleOut && s.Replicas() > 0
 }
 
+// IsScalingIn reports whether a scale-in is recorded.
+func (s *Observed) IsScalingIn() bool {
+	op := s.Etcd.Status.ScaleOperation
+	return op != nil && op.Type == v1alpha1.ScaleIn
+}
+
 // IsImageVerified reports whether a ready pod runs the template's etcd image, whatever else has changed since.
 func (s *Observed) IsImageVerified() bool {
 	return slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {

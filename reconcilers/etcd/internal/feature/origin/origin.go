@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -35,12 +36,9 @@ func (r *Reconciler) listBackups(ctx context.Context) ([]v1alpha1.EtcdBackup, er
 	if !r.CanReadBackups {
 		return nil, nil
 	}
-	var all v1alpha1.EtcdBackupList
-	if err := r.Cache.List(ctx, &all, client.InNamespace(r.State.Etcd.Namespace)); err != nil {
-		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
-	}
-	slices.SortFunc(all.Items, func(a, b v1alpha1.EtcdBackup) int { return strings.Compare(a.Name, b.Name) })
-	return slices.DeleteFunc(all.Items, func(b v1alpha1.EtcdBackup) bool { return b.Spec.EtcdRef.Name != r.State.Etcd.Name }), nil
+	own, err := observe.BackupsOf(ctx, r.Cache, r.State.Etcd)
+	slices.SortFunc(own, func(a, b v1alpha1.EtcdBackup) int { return strings.Compare(a.Name, b.Name) })
+	return own, err
 }
 
 // ReportOutdated sets the condition DataOutdated from the statuses of the Etcd's backups.

@@ -2,14 +2,12 @@ package recovery
 
 import (
 	"context"
-	"fmt"
-
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/replacing"
 )
 
@@ -20,14 +18,14 @@ func (r seeder) checkSurvivor(ctx context.Context) replacing.Result {
 		return done
 	}
 	e := r.State.Etcd
-	var backups v1alpha1.EtcdBackupList
-	if err := r.Live.List(ctx, &backups, client.InNamespace(e.Namespace)); err != nil {
-		return resultOfCall(fmt.Errorf("list the EtcdBackups: %w", err))
+	backups, err := observe.BackupsOf(ctx, r.Live, e)
+	if err != nil {
+		return resultOfCall(err)
 	}
 	revision := max(r.built.Revision-snapshot.RevisionBump, 1)
 	newest, name := revision, ""
-	for _, b := range backups.Items {
-		if last := listed.Of(&b).LastRevision(e.Status.ClusterID); b.Spec.EtcdRef.Name == e.Name && last > newest {
+	for _, b := range backups {
+		if last := listed.Of(&b).LastRevision(e.Status.ClusterID); last > newest {
 			newest, name = last, b.Name
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -57,7 +58,7 @@ func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 		holdsRelease := b.Spec.HoldChanges == nil && isNewRelease && s.IsImageVerified()
 		waiver := fmt.Sprintf("To continue without one, set spec.holdChanges of EtcdBackup %s to false.", b.Name)
 		// A scale-in needs a snapshot too, and a hibernated Etcd would wake with the new release.
-		holdsAll := ptr.Deref(b.Spec.HoldChanges, false) || holdsRelease && (isScalingIn(s) || s.Replicas() == 0)
+		holdsAll := ptr.Deref(b.Spec.HoldChanges, false) || holdsRelease && (s.IsScalingIn() || s.Replicas() == 0)
 		switch why := guard.SnapshotFailure(&b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); {
 		case guard.Answered(request, b.Status.Snapshots, s.Clock.Now()):
 		case why == "":
@@ -85,13 +86,8 @@ func (r *Reconciler) listBackups(ctx context.Context) ([]v1alpha1.EtcdBackup, er
 	if !r.Enabled {
 		return nil, nil
 	}
-	var backups v1alpha1.EtcdBackupList
-	if err := r.Live.List(ctx, &backups, client.InNamespace(r.State.Etcd.Namespace)); err != nil {
-		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
-	}
-	return slices.DeleteFunc(backups.Items, func(b v1alpha1.EtcdBackup) bool {
-		return b.Spec.EtcdRef.Name != r.State.Etcd.Name || !b.DeletionTimestamp.IsZero()
-	}), nil
+	own, err := observe.BackupsOf(ctx, r.Live, r.State.Etcd)
+	return slices.DeleteFunc(own, func(b v1alpha1.EtcdBackup) bool { return !b.DeletionTimestamp.IsZero() }), err
 }
 
 // ReportSavedVersions copies the condition VersionsSaved from one of the Etcd's backups. Nothing waits for those snapshots.
@@ -133,15 +129,10 @@ func riskyChange(s *state.Observed, releaseHeld bool) (change string, isNewRelea
 			return "the downgrade for " + image, true
 		}
 		return "the change to " + image, true
-	case isScalingIn(s):
+	case s.IsScalingIn():
 		return fmt.Sprintf("the scale-in to %d members", s.Etcd.Status.ScaleOperation.To), false
 	}
 	return "", false
-}
-
-func isScalingIn(s *state.Observed) bool {
-	op := s.Etcd.Status.ScaleOperation
-	return op != nil && op.Type == v1alpha1.ScaleIn
 }
 
 // requestSnapshot returns status.snapshotRequest, which the backup controller answers. It replaces a

@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 )
 
@@ -23,13 +22,12 @@ func (r *Reconciler) findRecordedChanges(ctx context.Context) {
 	if slices.ContainsFunc(r.Out.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State == v1alpha1.DiskLog }) {
 		return
 	}
-	var backups v1alpha1.EtcdBackupList
-	if err := r.Live.List(ctx, &backups, client.InNamespace(s.Etcd.Namespace)); err != nil {
+	own, err := observe.BackupsOf(ctx, r.Live, s.Etcd)
+	if err != nil {
 		r.Out.Log.V(1).Info("cannot list the EtcdBackups", "why", err.Error())
 		s.RestoreFlags = []string{toLatest} // It also works without recorded changes.
 		return
 	}
-	own := slices.DeleteFunc(backups.Items, func(b v1alpha1.EtcdBackup) bool { return b.Spec.EtcdRef.Name != s.Etcd.Name })
 	s.RestoreFlags, s.RestoreObstacle = selectNewest(own, source.StartRevision(s.Etcd))
 }
 
