@@ -20,9 +20,7 @@ type Progress struct {
 	IsCorrupt bool
 	// IsProxy is set if the endpoint is known to forward the requests. Members may be empty then.
 	IsProxy bool
-	// HasV2Keys is set by callers of MayHaveV2Keys.
-	HasV2Keys bool
-	Term      uint64
+	Term    uint64
 	// MinOffset and MaxOffset bound the Raft index minus the revision, which etcd does not report atomically. Each
 	// revision takes a log entry, so the offset never falls, unless a restore or a new cluster begins a new log.
 	MinOffset, MaxOffset int64

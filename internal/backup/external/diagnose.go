@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -33,7 +32,7 @@ var (
 
 var otherPorts = map[string]error{"2380": errPeerPort, "2381": errMetricsPort}
 
-// ReadProgress is etcd.ReadProgress, and also looks for keys in the v2 store, and finds out why a connection has failed.
+// ReadProgress is etcd.ReadProgress, and also finds out why a connection has failed.
 func ReadProgress(ctx context.Context, o etcd.Options) (etcd.Progress, error) {
 	endpoint, err := url.Parse(o.Endpoints[0])
 	if err != nil {
@@ -43,7 +42,6 @@ func ReadProgress(ctx context.Context, o etcd.Options) (etcd.Progress, error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.CallTimeout, etcd.DefaultCallTimeout))
 	defer cancel()
 	progress, err := etcd.ReadProgress(ctx, o)
-	progress.HasV2Keys = strings.HasPrefix(progress.Version, "3.5.") && etcd.MayHaveV2Keys(ctx, o)
 	if !errors.Is(err, etcd.ErrUnreached) {
 		return progress, err
 	}

@@ -81,7 +81,8 @@ type response struct {
 	url      string
 	isInSpec bool
 	etcd.Progress
-	err error
+	hasV2Keys bool
+	err       error
 }
 
 // successor returns the cluster with which a new history begins, or false. That needs every responding endpoint

@@ -37,6 +37,8 @@ type Tracker struct {
 	surveying sync.Mutex
 	mu        sync.Mutex
 	state     tracked
+	// mayHaveV2Keys is etcd.MayHaveV2Keys, except in tests.
+	mayHaveV2Keys func(context.Context, etcd.Options) bool
 	// refreshes counts the calls of Refresh.
 	refreshes atomic.Uint32
 }
@@ -66,7 +68,7 @@ func NewTracker(known Known, read func(context.Context, etcd.Options) (etcd.Prog
 		newest := slices.IndexFunc(taken, func(e backup.Entry) bool { return e.EtcdUID == taken[i].EtcdUID })
 		state.history, state.alternative = historyOf(&taken[newest]), state.history
 	}
-	return &Tracker{read: read, clock: clock, state: state}
+	return &Tracker{read: read, mayHaveV2Keys: etcd.MayHaveV2Keys, clock: clock, state: state}
 }
 
 // tracked is what is known of an external cluster. Its slices are replaced and never changed.
@@ -160,7 +162,7 @@ func (s tracked) after(all []response, known history, newID string, now time.Tim
 
 func (s tracked) withMembers(members []response) tracked {
 	s.failure, s.isCorrupt, s.quota = nil, members[0].IsCorrupt, members[0].Quota
-	s.hasV2Keys = slices.ContainsFunc(members, func(m response) bool { return m.HasV2Keys })
+	s.hasV2Keys = slices.ContainsFunc(members, func(m response) bool { return m.hasV2Keys })
 	s.memberURLs = voterURLs(members[0].Members, s.endpoints[0])
 	s.hasLeftEndpoints = !members[0].isInSpec && !slices.ContainsFunc(s.endpoints, func(url string) bool { return slices.Contains(s.memberURLs, url) })
 
@@ -226,6 +228,7 @@ func (t *Tracker) askAll(ctx context.Context, s tracked, urls []string) []respon
 	parallel.For(len(urls), func(i int) {
 		all[i] = response{url: urls[i], isInSpec: slices.Contains(s.endpoints, urls[i])}
 		all[i].Progress, all[i].err = t.ask(ctx, s, urls[i])
+		all[i].hasV2Keys = all[i].err == nil && strings.HasPrefix(all[i].Version, "3.5.") && t.mayHaveV2Keys(ctx, s.options(urls[i]))
 	})
 	return all
 }

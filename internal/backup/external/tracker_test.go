@@ -55,6 +55,7 @@ func (h hosts) read(_ context.Context, o etcd.Options) (etcd.Progress, error) {
 
 func (h hosts) track(t *testing.T, endpoints ...string) *Tracker {
 	following := &Tracker{read: h.read, clock: clock.RealClock{}}
+	following.mayHaveV2Keys = func(context.Context, etcd.Options) bool { return false }
 	following.survey(t.Context(), func(s *tracked) { s.endpoints = urlsAt(endpoints...) })
 	return following
 }
