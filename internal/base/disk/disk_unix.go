@@ -15,8 +15,11 @@ func Open(path string) (*os.File, error) { return os.Open(path) }
 // GiveToDirOwner gives a file that root has just created to the owner of its directory, or to the group that may write there, who could
 // otherwise not open it. It does nothing on a file system that does not allow that.
 func GiveToDirOwner(file *os.File) {
+	if os.Geteuid() != 0 {
+		return
+	}
 	dir, err := os.Stat(filepath.Dir(file.Name()))
-	if os.Geteuid() != 0 || err != nil {
+	if err != nil {
 		return
 	}
 	switch owner := dir.Sys().(*syscall.Stat_t); {
