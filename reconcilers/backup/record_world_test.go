@@ -161,10 +161,14 @@ func (w *watchedWorld) recorder() *recorder.Recorder {
 	return w.r.backups.find(talosKind, nightly).engine.Recorder()
 }
 
-// countingQueue counts the requests for a reconcile.
+// countingQueue counts the requests for a reconcile, and those without a delay.
 type countingQueue struct {
 	workqueue.TypedRateLimitingInterface[reconcile.Request]
-	requests atomic.Int64
+	requests, immediate atomic.Int64
 }
 
-func (q *countingQueue) AddAfter(reconcile.Request, time.Duration) { q.requests.Add(1) }
+func (q *countingQueue) AddAfter(_ reconcile.Request, after time.Duration) {
+	if q.requests.Add(1); after == 0 {
+		q.immediate.Add(1)
+	}
+}

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,18 +16,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 )
-
-// urgentQueue counts the requests for a reconcile at once.
-type urgentQueue struct {
-	workqueue.TypedRateLimitingInterface[reconcile.Request]
-	requests atomic.Int32
-}
-
-func (q *urgentQueue) AddAfter(_ reconcile.Request, after time.Duration) {
-	if after == 0 {
-		q.requests.Add(1)
-	}
-}
 
 func TestBrokenPromiseIsNoticedWithinFiveMinutes(t *testing.T) {
 	for name, harm := range map[string]func(w *safetyWorld, base string){
@@ -47,14 +34,14 @@ func TestBrokenPromiseIsNoticedWithinFiveMinutes(t *testing.T) {
 			beforeRestore(t, &v1alpha1.ContinuousBackup{}, func(w *safetyWorld) {
 				w.run()
 				synctest.Wait()
-				queue := &urgentQueue{}
+				queue := &countingQueue{}
 				w.r.backups.queues = map[string]workqueue.TypedRateLimitingInterface[reconcile.Request]{etcdKind: queue}
 				w.calls = nil
-				if w.write(5 * time.Minute); queue.requests.Load() > 0 || slices.Contains(w.calls, "list") {
-					w.t.Fatalf("a sound store caused %d reconciles, and the calls %q", queue.requests.Load(), w.calls)
+				if w.write(5 * time.Minute); queue.immediate.Load() > 0 || slices.Contains(w.calls, "list") {
+					w.t.Fatalf("a sound store caused %d reconciles, and the calls %q", queue.immediate.Load(), w.calls)
 				}
 				harm(w, w.get().Status.Snapshots[0].Name)
-				if w.write(5 * time.Minute); queue.requests.Load() == 0 {
+				if w.write(5 * time.Minute); queue.immediate.Load() == 0 {
 					w.t.Fatal("no reconcile was requested")
 				}
 				w.run()

@@ -84,10 +84,10 @@ func TestPausedEtcdIsolatesWrongDataAndReplacesNoMember(t *testing.T) {
 		l.passFor(3 * checkInterval)
 		check()
 		l.wantStatus(want, "Unset spec.paused")
-		told := one[*corev1.ConfigMap](l.apiStore, "main-guard").Data
-		isIsolated := told[agent.CorruptMembersFile] == rejoin.ID(l.seat(1).ID).String()
-		if isDisputed := hashes[1] != 0; isIsolated == isDisputed || isDisputed && told[agent.JoinHoldFile] == "" {
-			t.Errorf("the agents are told %q", told)
+		config := one[*corev1.ConfigMap](l.apiStore, "main-guard").Data
+		isIsolated := config[agent.CorruptMembersFile] == rejoin.ID(l.seat(1).ID).String()
+		if isDisputed := hashes[1] != 0; isIsolated == isDisputed || isDisputed && config[agent.JoinHoldFile] == "" {
+			t.Errorf("the agents' ConfigMap has %q", config)
 		}
 	}
 }

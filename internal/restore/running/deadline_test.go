@@ -168,9 +168,7 @@ func TestStoreFailsDuringTheWriteStop(t *testing.T) {
 				p.prepare = func(w *world, m *restore.Marker) {
 					m.Pinned.Undo = c.undo
 					if c.noQuorum {
-						w.wiped(w.node("cp-b"))
-						w.wiped(w.node("cp-c"))
-						w.node("cp-b").data, w.node("cp-c").data = nil, nil
+						w.loseTwoMembers()
 					}
 				}
 				p.begin()
@@ -231,6 +229,13 @@ func TestNoWriteStopDeadlineWithoutQuorum(t *testing.T) {
 	}
 }
 
+func (w *world) loseTwoMembers() {
+	for _, name := range []string{"cp-b", "cp-c"} {
+		w.wiped(w.node(name))
+		w.node(name).data = nil
+	}
+}
+
 // quorumLoser loses two members during its first attempt.
 type quorumLoser struct {
 	slowSafety
@@ -257,12 +262,7 @@ func TestQuorumThatIsLostDuringTheWriteStopLeadsToTheDisks(t *testing.T) {
 		p.prepare = func(_ *world, m *restore.Marker) { m.Pinned.Undo = "first" }
 		p.begin()
 		job := p.second(p.desk.id, false)
-		job.Safety = &quorumLoser{lose: sync.OnceFunc(func() {
-			for _, name := range []string{"cp-b", "cp-c"} {
-				p.w.wiped(p.w.node(name))
-				p.w.node(name).data = nil
-			}
-		})}
+		job.Safety = &quorumLoser{lose: sync.OnceFunc(p.w.loseTwoMembers)}
 		got, err := job.Run(t.Context())
 		if pinned := got.Marker.Pinned; got.Outcome != Done || pinned.Undo != "disk" || pinned.UndoWarning != "" {
 			t.Errorf("got %q (%s, %v) and %+v, want Done with the disks as the safety snapshot", got.Outcome, got.Why, err, pinned)
