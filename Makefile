@@ -19,7 +19,7 @@ export GOTOOLCHAIN := $(shell awk '$$1 == "toolchain" { print $$2 }' go.mod)
 
 # The compiler, the linter and tests with small heaps take a third less time when they
 # collect garbage this rarely. Servers take more, so the end-to-end tests do without.
-build image release generate verify test-unit test-parity test-rules test-policy test-fuzz: export GOGC := 400
+build image release generate verify test-unit test-parity test-rules test-policy test-fuzz test-histories: export GOGC := 400
 
 # The version that bin/quorate reports: the same commit gives the same bytes.
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
@@ -269,7 +269,10 @@ test-disk-sets:
 
 .PHONY: test-histories
 test-histories: ## Check what backups choose and prune in 10,000 simulated histories with lost disks, copies and wrong clocks
-	QUORATE_HISTORIES=1-10000 $(GO_TEST) -count=1 -timeout 60m -run '^TestSimulatedHistories$$' ./internal/backup/external
+	go test -c -o bin/histories.test ./internal/backup/external
+	@# Short processes, one for each core, take a third of the time that one process takes.
+	cd internal/backup/external && seq 1 200 10000 | xargs -n 1 -P "$$(getconf _NPROCESSORS_ONLN)" sh -c \
+		'QUORATE_HISTORIES=$$0-$$(($$0 + 199)) "$(CURDIR)/bin/histories.test" -test.timeout 10m -test.run "^TestSimulatedHistories$$"'
 
 .PHONY: test-race
 test-race: ## Run the main module's tests with the race detector (needs a C compiler)
