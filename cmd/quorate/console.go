@@ -2,7 +2,10 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"html"
+	"os"
 	"runtime/debug"
 
 	"github.com/pkg/browser"
@@ -47,7 +50,9 @@ func newConsoleCommand() *cobra.Command {
 			}
 			raw, _ := loader.RawConfig() // The kubeconfig was loaded successfully above.
 			o.Context, o.Namespace = cmp.Or(*flags.Context, raw.CurrentContext), *flags.Namespace
-			o.Version, o.ShowLink = buildVersion(version, debug.ReadBuildInfo), linkPrinter(cmd, !noBrowser)
+			links := &linkPrinter{cmd: cmd, opensBrowser: !noBrowser}
+			defer links.removePage()
+			o.Version, o.ShowLink = buildVersion(version, debug.ReadBuildInfo), links.print
 			return console.Serve(cmd.Context(), int(port), o)
 		},
 	}
@@ -58,20 +63,50 @@ func newConsoleCommand() *cobra.Command {
 	return cmd
 }
 
-// linkPrinter returns a function that prints each login link. If open is set, it opens the first link in a browser.
-func linkPrinter(cmd *cobra.Command, open bool) func(link string) {
+// linkPrinter prints each login link, and may open the first one in a browser.
+type linkPrinter struct {
+	cmd          *cobra.Command
+	opensBrowser bool
+	hasPrinted   bool
+	// page is the file that leads the browser to the first link.
+	page string
+}
+
+func (p *linkPrinter) print(link string) {
 	heading := "The console is running. Press Ctrl-C to stop it. Log in with this single-use link:"
-	return func(link string) {
-		fmt.Fprintln(cmd.ErrOrStderr(), heading)
-		fmt.Fprintln(cmd.OutOrStdout(), link)
-		if open {
-			browser.Stdout, browser.Stderr = nil, nil
-			go func() { // On some systems, OpenURL blocks until the browser exits.
-				if err := browser.OpenURL(link); err != nil {
-					fmt.Fprintf(cmd.ErrOrStderr(), "Could not open a browser (%v). Open the link manually.\n", err)
-				}
-			}()
+	if p.hasPrinted {
+		heading = "The link has been used. To log in from another browser, use this link:"
+		p.removePage()
+	}
+	fmt.Fprintln(p.cmd.ErrOrStderr(), heading)
+	fmt.Fprintln(p.cmd.OutOrStdout(), link)
+	if p.opensBrowser && !p.hasPrinted {
+		p.open(link)
+	}
+	p.hasPrinted = true
+}
+
+// open gives the browser a file that only this user can read, because every user of the machine can read a command line.
+func (p *linkPrinter) open(link string) {
+	report := func(err error) {
+		if err != nil {
+			fmt.Fprintf(p.cmd.ErrOrStderr(), "Could not open a browser (%v). Open the link manually.\n", err)
 		}
-		heading, open = "The link has been used. To log in from another browser, use this link:", false
+	}
+	file, err := os.CreateTemp("", "quorate-console-*.html")
+	if err == nil {
+		p.page = file.Name()
+		_, err = fmt.Fprintf(file, `<!DOCTYPE html><meta http-equiv="refresh" content="0; url=%s">`, html.EscapeString(link))
+		err = errors.Join(err, file.Close())
+	}
+	if report(err); err == nil {
+		browser.Stdout, browser.Stderr = nil, nil
+		go func() { report(browser.OpenFile(file.Name())) }() // On some systems, this blocks until the browser exits.
+	}
+}
+
+func (p *linkPrinter) removePage() {
+	if p.page != "" {
+		_ = os.Remove(p.page) // Its link no longer works.
 	}
 }

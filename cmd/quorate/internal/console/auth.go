@@ -64,6 +64,12 @@ func (a *authenticator) isCrossOrigin(r *http.Request) bool {
 	return a.origins.Check(&write) != nil
 }
 
+func (a *authenticator) logIn(w http.ResponseWriter) {
+	//nolint:gosec // The console serves plain HTTP on the loopback interface.
+	cookie := http.Cookie{Name: cookieName, Value: a.secret, Path: a.prefix + "/", HttpOnly: true, SameSite: http.SameSiteStrictMode}
+	http.SetCookie(w, &cookie)
+}
+
 func (a *authenticator) protect(next http.Handler) http.Handler {
 	next = http.MaxBytesHandler(http.StripPrefix(a.prefix, next), maxForm)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -76,10 +82,15 @@ func (a *authenticator) protect(next http.Handler) http.Handler {
 		switch token := r.URL.Query().Get("token"); {
 		case !slices.Contains(a.hosts, r.Host):
 			http.Error(w, "The console only accepts requests for "+strings.Join(a.hosts, " and ")+".", http.StatusMisdirectedRequest)
+		case a.isCrossOrigin(r) && r.Method == http.MethodGet && token != "" && a.redeem(token):
+			// The command opens the link from a file. After a redirect, the browser would still count the request as that file's.
+			a.logIn(w)
+			h.Set("Refresh", "0; url="+a.prefix+"/")
+			h.Set("Content-Type", "text/html; charset=utf-8")
 		case a.isCrossOrigin(r):
 			http.Error(w, "The console does not accept requests from other sites. Paste its link into the address bar.", http.StatusForbidden)
 		case token != "" && (a.redeem(token) || known):
-			http.SetCookie(w, &http.Cookie{Name: cookieName, Value: a.secret, Path: a.prefix + "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+			a.logIn(w)
 			http.Redirect(w, r, a.prefix+"/", http.StatusSeeOther)
 		case token != "":
 			http.Error(w, "This link has already been used. Open the latest link that quorate console printed. If you did not use this link yourself, restart the console.", http.StatusForbidden)

@@ -51,4 +51,11 @@ func TestAuthenticator(t *testing.T) {
 	if w := ask(http.MethodGet, links[1]); w.Code != http.StatusSeeOther {
 		t.Errorf("the second link gives %d", w.Code)
 	}
+	// The command opens a link from a file, which is another site. That works only once, even with the cookie.
+	for _, want := range []int{http.StatusOK, http.StatusForbidden} {
+		w := ask(http.MethodGet, links[2], "Sec-Fetch-Site", "cross-site", "Cookie", known)
+		if w.Code != want || (len(w.Result().Cookies()) > 0) != (want == http.StatusOK) {
+			t.Errorf("a link from a file gives %d, want %d: %v", w.Code, want, w.Header())
+		}
+	}
 }
