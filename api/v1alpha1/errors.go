@@ -51,6 +51,10 @@ const (
 	ErrVolumeTerminating ErrorCode = "ERR_VOLUME_TERMINATING"
 	// ErrEarlierData means that a new Etcd does not start empty, because its backup has or may have an earlier Etcd's data.
 	ErrEarlierData ErrorCode = "ERR_EARLIER_DATA"
+	// ErrTLSUndecided means that no member starts, because neither the spec nor the data says whether the Etcd uses TLS.
+	ErrTLSUndecided ErrorCode = "ERR_TLS_UNDECIDED"
+	// ErrShrinkVolumes means that the members do not get smaller volumes, because data would not fit or would be lost.
+	ErrShrinkVolumes ErrorCode = "ERR_SHRINK_VOLUMES"
 	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"
 	// ErrResumeWrites means that etcd still rejects writes after a restore was aborted.

@@ -53,8 +53,8 @@ type EtcdUser struct {
 	// name identifies the user and its Secret. It cannot be root.
 	// +required
 	Name UserName `json:"name"`
-	// login is how the user proves its identity. Certificate needs tls or
-	// clientTLS. Defaults to Certificate.
+	// login is how the user proves its identity. Certificate needs TLS on the
+	// client port. Defaults to Certificate.
 	// +optional
 	// +kubebuilder:default=Certificate
 	// +kubebuilder:validation:Enum=Certificate;Password
@@ -97,9 +97,14 @@ const (
 
 // ManagedTLS configures the certificates that the controller issues and renews.
 type ManagedTLS struct {
+	// clients controls whether the controller issues the certificates of the
+	// client port. Defaults to true. Set it to false to use clientTLS instead, or
+	// to add TLS between members before the clients switch.
+	// +optional
+	Clients *bool `json:"clients,omitempty"`
 	// peers controls whether members use TLS between each other. Defaults to
-	// true. Set it to false for a cluster that has formed without peer TLS, or
-	// that joins one. It is ignored if peerTLS is set.
+	// true. Set it to false to join a cluster without peer TLS. It is ignored if
+	// peerTLS is set.
 	// +optional
 	Peers *bool `json:"peers,omitempty"`
 	// dnsNames are added to the server certificate, which always has the names of
@@ -137,3 +142,34 @@ const (
 	ClientCertificatesRequired = "Required"
 	ClientCertificatesIgnored  = "Ignored"
 )
+
+// PeerTLSState says how far TLS between members is in effect.
+// +kubebuilder:validation:Enum=Disabled;Preparing;Switching;Enabled
+type PeerTLSState string
+
+// The states, in the order in which TLS is added to a running Etcd.
+const (
+	// PeerTLSDisabled means that the members use plain HTTP between each other.
+	PeerTLSDisabled PeerTLSState = "Disabled"
+	// PeerTLSPreparing means that the members restart to load their certificate, and still listen without TLS.
+	PeerTLSPreparing PeerTLSState = "Preparing"
+	// PeerTLSSwitching means that the members restart to listen with TLS. It cannot be undone.
+	PeerTLSSwitching PeerTLSState = "Switching"
+	// PeerTLSEnabled means that every member listens with TLS.
+	PeerTLSEnabled PeerTLSState = "Enabled"
+)
+
+// ListensWithTLS reports whether a member that starts in this state listens with TLS.
+func (s PeerTLSState) ListensWithTLS() bool { return s == PeerTLSSwitching || s == PeerTLSEnabled }
+
+// Connection says how a client connects to an Etcd.
+type Connection struct {
+	// endpoint is the URL of the client Service.
+	// +required
+	Endpoint URL `json:"endpoint"`
+	// secretName is the Secret with ca.crt, tls.crt and tls.key for clients. It is
+	// set if the controller issues the certificates.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	SecretName string `json:"secretName,omitempty"`
+}

@@ -41,14 +41,20 @@ type EtcdConfig struct {
 	// auth enables etcd's authentication, and lists the users of your applications.
 	// +optional
 	Auth *Auth `json:"auth,omitempty"`
-	// tls enables TLS with certificates that the controller issues and renews.
-	// An empty object is enough. Clients mount the Secret NAME-client-tls. It
-	// cannot be set together with clientTLS.
+	// insecure allows settings that admit unauthenticated clients or peers. An
+	// Etcd that is created with insecure, and without tls, clientTLS and peerTLS,
+	// uses plain HTTP. Setting or removing it later changes no protocol.
+	// +optional
+	Insecure bool `json:"insecure,omitempty"`
+	// tls configures the certificates that the controller issues and renews.
+	// Clients mount the Secret NAME-client-tls. A new Etcd without tls, clientTLS,
+	// peerTLS and insecure behaves as with an empty tls, unless it takes over
+	// the data or the members of an open cluster. Add tls to close an open Etcd.
 	// +optional
 	TLS *ManagedTLS `json:"tls,omitempty"`
-	// clientCertificates controls whether clients of an Etcd with tls or
-	// clientTLS need a certificate. With Ignored, only the members present one.
-	// Defaults to Required.
+	// clientCertificates controls whether clients that connect with TLS need a
+	// certificate. With Ignored, only the members present one, so it needs auth
+	// or insecure. Defaults to Required.
 	// +optional
 	// +kubebuilder:validation:Enum=Required;Ignored
 	ClientCertificates string `json:"clientCertificates,omitempty"`
@@ -58,12 +64,12 @@ type EtcdConfig struct {
 	// +optional
 	Options *EtcdOptions `json:"options,omitempty"`
 	// clientTLS enables TLS on the client port, with your own certificates.
-	// Without clientTLS or tls, clients use plain HTTP.
+	// The members also need peerTLS, or tls with clients set to false.
 	// +optional
 	ClientTLS *ClientTLS `json:"clientTLS,omitempty"`
-	// peerTLS enables TLS between members, with your own certificates. It cannot
-	// be enabled or disabled after the cluster has formed, but its Secret can be
-	// changed.
+	// peerTLS enables TLS between members, with your own certificates. It can be
+	// added to a running Etcd, and its Secret can be changed. TLS between members
+	// cannot be turned off after the cluster has formed.
 	// +optional
 	PeerTLS *PeerTLS `json:"peerTLS,omitempty"`
 	// quota is the database size at which etcd raises its NOSPACE alarm and

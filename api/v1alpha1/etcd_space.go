@@ -82,6 +82,20 @@ type EtcdSpace struct {
 	// +kubebuilder:validation:MaxLength=32
 	Volume *resource.Quantity `json:"volume,omitempty"`
 
+	// requested is the last spec.storage.size that the controller has seen.
+	// +optional
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:MaxLength=32
+	Requested *resource.Quantity `json:"requested,omitempty"`
+
+	// shrinking has the UIDs of the PVCs that have yet to be replaced, because
+	// spec.storage.size was lowered. At most 9.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=9
+	// +kubebuilder:validation:items:MaxLength=64
+	Shrinking []string `json:"shrinking,omitempty"`
+
 	// free is the least space that a restore can use on any member's volume. It
 	// is measured every five minutes while all members are ready.
 	// +optional

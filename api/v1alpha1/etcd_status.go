@@ -19,7 +19,7 @@ type EtcdStatus struct {
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
 	// joined the existing cluster as a voting member. ClusterShared, Paused,
 	// VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-	// DataOutdated, CARotationBlocked, PriorityOmitted, RequestsOmitted,
+	// DataOutdated, Open, CARotationBlocked, PriorityOmitted, RequestsOmitted,
 	// Reconciling and Stalled are absent instead of False.
 	// +optional
 	// +listType=map
@@ -128,6 +128,16 @@ type EtcdStatus struct {
 	// cleared once all members run that version.
 	// +optional
 	Downgrade Release `json:"downgrade,omitempty"`
+
+	// connection says how a client connects.
+	// +optional
+	Connection *Connection `json:"connection,omitempty"`
+
+	// peerTLS is Enabled if the members use TLS between each other, and Disabled
+	// if they do not. It is Preparing and then Switching while TLS is added. From
+	// Switching on, a spec without tls, clientTLS and peerTLS means an empty tls.
+	// +optional
+	PeerTLS PeerTLSState `json:"peerTLS,omitempty"`
 
 	// trusted lists the CAs that all running members have loaded, each by its
 	// common name and the start of its SHA-256 fingerprint.

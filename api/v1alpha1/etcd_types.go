@@ -179,7 +179,7 @@ type NetworkClient struct {
 // StorageSpec configures the persistent volume of each member.
 type StorageSpec struct {
 	// size is the capacity that each member's PVC requests. Defaults to 8Gi.
-	// Increasing it expands the volumes. Volumes cannot shrink.
+	// Increasing it expands the volumes. Lowering it needs onResize: Replace.
 	// +optional
 	// +kubebuilder:default="8Gi"
 	// +kubebuilder:validation:XIntOrString
@@ -191,10 +191,10 @@ type StorageSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Class *string `json:"class,omitempty"`
-	// onResize controls what happens when size increases and the StorageClass
-	// cannot expand volumes. Keep leaves the volumes as they are. Replace gives
-	// the members new volumes one at a time, and requires at least three
-	// members. Defaults to Keep.
+	// onResize controls what happens when size is lowered, or when it increases
+	// and the StorageClass cannot expand volumes. Keep leaves the volumes as they
+	// are. Replace gives the members new volumes one at a time, and requires at
+	// least three members. Defaults to Keep.
 	// +optional
 	// +kubebuilder:validation:Enum=Keep;Replace
 	OnResize string `json:"onResize,omitempty"`

@@ -9,11 +9,16 @@ const (
 	ConditionVotersAtRisk = "VotersAtRisk"
 	// ConditionDataOutdated means that spec.etcd.restoreFrom has left out data of an earlier Etcd with the same name.
 	ConditionDataOutdated = "DataOutdated"
+	// ConditionOpen means that the Etcd admits unauthenticated clients or peers, and that spec.etcd.insecure is not set.
+	ConditionOpen = "Open"
 	// ConditionPriorityOmitted means that the pods do not get the default PriorityClass. It stays until the spec names a class.
 	ConditionPriorityOmitted = "PriorityOmitted"
 	// ConditionRequestsOmitted means that etcd does not get the default requests. It stays until the spec has amounts for CPU and memory.
 	ConditionRequestsOmitted = "RequestsOmitted"
 )
+
+// ReasonUnauthenticated is the reason of the condition Open.
+const ReasonUnauthenticated = "Unauthenticated"
 
 // Reasons of the conditions PriorityOmitted and RequestsOmitted.
 const (

@@ -1,6 +1,6 @@
 rule: cipher-suites-lack-ecdsa
 defaults:
-  old: {spec: {replicas: 3, etcd: {tls: {}}}}
+  old: {spec: {replicas: 3, etcd: {insecure: true, tls: {}}}}
   expect: allow
   warnings:
   - >-
@@ -30,4 +30,15 @@ cases:
 - name: another change
   old: {spec: {etcd: {options: {cipher-suites: TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256}}}}
   patch: {spec: {replicas: 5}}
+  warnings: []
+- name: certificates of your own at creation
+  operation: CREATE
+  patch:
+    spec:
+      etcd:
+        insecure: null
+        tls: null
+        clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}
+        options: {cipher-suites: TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256}
+  old: {spec: {storage: {adoptClusterID: cdf818194e3a8c32}}}
   warnings: []

@@ -1,6 +1,6 @@
 rule: cipher-suites-lack-http2
 defaults:
-  old: {spec: {replicas: 3, etcd: {tls: {}}}}
+  old: {spec: {replicas: 3, etcd: {insecure: true, tls: {}}}}
   expect: allow
   warnings:
   - >-

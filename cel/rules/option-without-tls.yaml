@@ -1,14 +1,14 @@
 id: option-without-tls
 doc: Warns when the option cipher-suites or tls-min-version is set for an Etcd without TLS.
 resource: etcds
-path: spec.etcd
 action: warn
+operations: [CREATE, UPDATE]
 expression: |
-  self == oldSelf || self.?tls.hasValue() || self.?clientTLS.hasValue() || self.?peerTLS.hasValue()
-  || !['cipher-suites', 'tls-min-version'].exists(name, name in self.?options.orValue({}))
+  oldSelf != null && self.spec.?etcd == oldSelf.spec.?etcd || variables.hasClientTLS || variables.protocols[0].hasPeerTLS
+  || !['cipher-suites', 'tls-min-version'].exists(name, name in self.spec.?etcd.?options.orValue({}))
 message: >-
   cipher-suites and tls-min-version have no effect, because this Etcd does not use TLS. To let Quorate issue certificates, set spec.etcd.tls to {}. (option-without-tls)
 reason: FieldValueInvalid
-fieldPath: .options
+fieldPath: .spec.etcd.options
 layers: [webhook]
 binds: everyone

@@ -1,6 +1,6 @@
 rule: option-without-tls
 defaults:
-  old: {spec: {replicas: 3, etcd: {}}}
+  old: {spec: {replicas: 3, etcd: {insecure: true}}}
   expect: allow
   warnings:
   - >-
@@ -25,4 +25,14 @@ cases:
 - name: another change
   old: {spec: {etcd: {options: {tls-min-version: TLS1.3}}}}
   patch: {spec: {replicas: 5}}
+  warnings: []
+- name: at creation
+  operation: CREATE
+  patch: {spec: {etcd: {options: {tls-min-version: TLS1.3}}}}
+- name: the default TLS
+  operation: CREATE
+  patch: {spec: {etcd: {insecure: null, options: {tls-min-version: TLS1.3}}}}
+  warnings: []
+- name: TLS for clients is added at the same time
+  patch: {spec: {etcd: {tls: {peers: false}, options: {tls-min-version: TLS1.3}}}}
   warnings: []

@@ -1,9 +1,11 @@
 rule: peer-address-immutable
 defaults:
   old:
-    spec: {replicas: 3, etcd: {peerPort: 12380, peerTLS: {secretRef: {name: peers}}}}
+    spec: {replicas: 3, etcd: {peerPort: 12380}}
     status: {clusterID: cdf818194e3a8c32}
-  message: 'Changing peerPort, or enabling or disabling peerTLS, is refused: both are part of the peer URL under which each member is registered. Instead, create a new Etcd with the new settings that joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)'
+  message: >-
+    Changing peerPort is refused: it is part of the peer URL under which each member is registered. Instead, create a new Etcd with the new
+    port that joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)
 cases:
 - name: another port
   patch: {spec: {etcd: {peerPort: 12381}}}
@@ -19,23 +21,7 @@ cases:
   old: {spec: {etcd: null}}
   patch: {spec: {etcd: {peerPort: 12380}}}
   expect: deny
-- name: TLS switched off
-  patch: {spec: {etcd: {peerTLS: null}}}
-  expect: deny
-- name: TLS switched on
-  old: {spec: {etcd: {peerTLS: null}}}
-  patch: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}}
-  expect: deny
-- name: TLS switched on where there was no spec.etcd
-  old: {spec: {etcd: null}}
-  patch: {spec: {etcd: {peerPort: 2380, peerTLS: {secretRef: {name: peers}}}}}
-  expect: deny
 - name: spec.etcd unset, and the port with it
-  old: {spec: {etcd: {peerTLS: null}}}
-  patch: {spec: {etcd: null}}
-  expect: deny
-- name: spec.etcd unset, and TLS with it
-  old: {spec: {etcd: {peerPort: 2380}}}
   patch: {spec: {etcd: null}}
   expect: deny
 - name: a status sent along helps nobody
@@ -46,9 +32,6 @@ cases:
   raw: true
   patch: {spec: {etcd: {peerPort: 12381}}, status: {clusterID: null, replicas: 3}}
   expect: deny
-- name: another Secret
-  patch: {spec: {etcd: {peerTLS: {secretRef: {name: renewed}}}}}
-  expect: allow
 - name: the client port
   patch: {spec: {etcd: {clientPort: 12379}}}
   expect: allow
@@ -61,7 +44,7 @@ cases:
   patch: {spec: {etcd: {peerPort: null}}}
   expect: allow
 - name: spec.etcd unset that had the usual address
-  old: {spec: {etcd: {peerPort: 2380, peerTLS: null}}}
+  old: {spec: {etcd: {peerPort: 2380}}}
   patch: {spec: {etcd: null}}
   expect: allow
 - name: spec.etcd set with the usual address
@@ -74,7 +57,7 @@ cases:
   expect: allow
 - name: before the cluster has formed
   old: {status: {clusterID: null, replicas: 3}}
-  patch: {spec: {etcd: {peerPort: 12381, peerTLS: null}}}
+  patch: {spec: {etcd: {peerPort: 12381}}}
   expect: allow
 - name: a cluster sent along forbids nothing
   raw: true
@@ -83,15 +66,10 @@ cases:
   expect: allow
 - name: on an Etcd without status
   old: {status: null}
-  patch: {spec: {etcd: {peerPort: 12381, peerTLS: null}}}
+  patch: {spec: {etcd: {peerPort: 12381}}}
   expect: allow
 - name: a cluster sent along on an Etcd without status forbids nothing
   raw: true
   old: {status: null}
   patch: {spec: {etcd: {peerPort: 12381}}, status: {clusterID: cdf818194e3a8c32}}
   expect: allow
-- {name: from issued to own peer certificates, old: {spec: {etcd: {tls: {}, peerTLS: null}}}, patch: {spec: {etcd: {tls: null, peerTLS: {secretRef: {name: peers}}}}}, expect: allow}
-- {name: from own to issued peer certificates, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}, status: {trustedManagedCAs: [peer]}}, patch: {spec: {etcd: {tls: {}, peerTLS: null}}}, expect: allow}
-- {name: own peer certificates beside TLS for clients only, old: {spec: {etcd: {tls: {peers: false}, peerTLS: null}}}, patch: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}}, expect: deny}
-- {name: back to TLS for clients only, old: {spec: {etcd: {tls: {peers: false}, peerTLS: {secretRef: {name: peers}}}}}, patch: {spec: {etcd: {peerTLS: null}}}, expect: deny}
-- {name: own peer certificates are kept, old: {spec: {etcd: {peerTLS: {secretRef: {name: peers}}}}}, patch: {spec: {etcd: {clientPort: 2000}}}, expect: allow}

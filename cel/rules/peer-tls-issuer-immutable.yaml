@@ -1,15 +1,15 @@
 id: peer-tls-issuer-immutable
-doc: After the cluster has formed, Quorate stops issuing the peer certificate only for peerTLS, and starts only if the members trust its CA.
+doc: Members that use your own peer certificate can change to Quorate's only if they trust its CA.
 resource: etcds
 expression: |
-  !oldSelf.?status.?clusterID.hasValue()
-  || self.spec.?etcd.?peerTLS.hasValue()
-  || (oldSelf.spec.?etcd.?tls.hasValue() && !has(oldSelf.spec.etcd.peerTLS) && oldSelf.spec.etcd.tls.?peers.orValue(true))
-    == (self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
-  || oldSelf.spec.?etcd.?peerTLS.hasValue()
-    && has(oldSelf.status.trustedManagedCAs) && 'peer' in oldSelf.status.trustedManagedCAs
+  !oldSelf.?status.?clusterID.hasValue() || !oldSelf.spec.?etcd.?peerTLS.hasValue() || self.spec.?etcd.?peerTLS.hasValue()
+  // No member relies on the certificate yet, or peer-tls-kept decides.
+  || has(oldSelf.status.peerTLS) && oldSelf.status.peerTLS in ['Disabled', 'Preparing']
+  || (self.spec.?etcd.?tls.hasValue() ? !self.spec.etcd.tls.?peers.orValue(true) : self.spec.?etcd.?clientTLS.hasValue())
+  || has(oldSelf.status.trustedManagedCAs) && 'peer' in oldSelf.status.trustedManagedCAs
 message: >-
-  This change of spec.etcd.tls is refused: it would change how the members connect to each other. To add TLS to a cluster that has no peer TLS, set tls.peers to false. To stop using Quorate's peer certificate, set peerTLS in the same change. (peer-tls-issuer-immutable)
+  Removing peerTLS is refused: Quorate would issue the peer certificate, but the running members do not trust its CA. Keep peerTLS.
+  (peer-tls-issuer-immutable)
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

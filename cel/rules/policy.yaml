@@ -2,3 +2,4 @@
 group: quorate.dev
 crds: [../../manifests/crd/*.yaml]
 controller: system:serviceaccount:quorate-system:quorate-controller
+shared: protocols.yaml

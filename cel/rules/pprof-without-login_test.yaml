@@ -1,6 +1,6 @@
 rule: pprof-without-login
 defaults:
-  old: {spec: {replicas: 3, etcd: {tls: {}, auth: {rootPasswordSecretRef: {name: root}}}}}
+  old: {spec: {replicas: 3, etcd: {insecure: true, tls: {}, auth: {rootPasswordSecretRef: {name: root}}}}}
   expect: allow
   warnings:
   - >-

@@ -1,11 +1,13 @@
 id: storage-not-smaller
-doc: spec.storage.size cannot be reduced below the size of the existing PVCs.
+doc: spec.storage.size cannot be reduced below the size of the existing PVCs, unless the members can be replaced.
 resource: etcds
 expression: |
-  [?self.spec.?storage.?size].all(size, [?oldSelf.?status.?space.?volume].all(volume, [?oldSelf.spec.?storage.?size].all(before,
+  self.spec.?storage.?onResize.hasValue() && self.spec.storage.onResize == 'Replace' && self.spec.replicas >= 3
+  || [?self.spec.?storage.?size].all(size, [?oldSelf.?status.?space.?volume].all(volume, [?oldSelf.spec.?storage.?size].all(before,
     !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
 message: >-
-  Reducing storage.size is refused: PVCs cannot shrink, and the database may not fit on a smaller volume. Keep the current size, or create a smaller Etcd that joins this cluster through bootstrapWithExistingCluster. (storage-not-smaller)
+  Reducing storage.size is refused: PVCs cannot shrink. To give the members smaller volumes one at a time, set storage.onResize to
+  Replace, which needs at least three members. (storage-not-smaller)
 reason: FieldValueForbidden
 fieldPath: .spec.storage.size
 layers: [crd, webhook, vap]

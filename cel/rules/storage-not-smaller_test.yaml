@@ -2,7 +2,8 @@ rule: storage-not-smaller
 defaults:
   old: {spec: {replicas: 3, storage: {size: 16Gi}}, status: {space: {volume: 16Gi}}}
   message: >-
-    Reducing storage.size is refused: PVCs cannot shrink, and the database may not fit on a smaller volume. Keep the current size, or create a smaller Etcd that joins this cluster through bootstrapWithExistingCluster. (storage-not-smaller)
+    Reducing storage.size is refused: PVCs cannot shrink. To give the members smaller volumes one at a time, set storage.onResize to
+    Replace, which needs at least three members. (storage-not-smaller)
 cases:
 - name: smaller
   patch: {spec: {storage: {size: 8Gi}}}
@@ -41,3 +42,16 @@ cases:
   old: {spec: {storage: null}}
   patch: {spec: {storage: {size: 8Gi}}}
   expect: allow
+- name: the members are replaced
+  patch: {spec: {storage: {size: 8Gi, onResize: Replace}}}
+  expect: allow
+- name: the volumes are kept
+  patch: {spec: {storage: {size: 8Gi, onResize: Keep}}}
+  expect: deny
+- name: too few members to replace one
+  old: {spec: {replicas: 2}}
+  patch: {spec: {storage: {size: 8Gi, onResize: Replace}}}
+  expect: deny
+- name: a scale-in at the same time
+  patch: {spec: {replicas: 1, storage: {size: 8Gi, onResize: Replace}}}
+  expect: deny

@@ -4,12 +4,13 @@ resource: etcds
 path: spec.etcd
 action: warn
 operations: [UPDATE]
-# etcd has one revision for all users and roles. Adding tls renames the users with certificates.
+# etcd has one revision for all users and roles. A change from clientTLS to Quorate's certificates renames the users with certificates.
 expression: |
   [self, oldSelf].exists(e, !has(e.auth) || e.auth.?disabled.orValue(false))
   || !has(oldSelf.auth.rootPasswordSecretRef) && !oldSelf.auth.?users.orValue([]).exists(u, u.login == 'Password')
   || self.auth.?rootPasswordSecretRef == oldSelf.auth.?rootPasswordSecretRef
-    && self.auth.?users.orValue([]).all(u, u in oldSelf.auth.?users.orValue([]) && (u.login == 'Password' || has(oldSelf.tls) || !has(self.tls)))
+    && self.auth.?users.orValue([]).all(u, u in oldSelf.auth.?users.orValue([])
+      && (u.login == 'Password' || !has(oldSelf.clientTLS) || has(self.clientTLS)))
     && oldSelf.auth.?users.orValue([]).all(u, u in self.auth.?users.orValue([]))
 message: >-
   This change makes the tokens of all users with a password stale.

@@ -39,11 +39,15 @@ cases:
     This change makes the tokens of these users stale: root.
     Restart the clients that do not log in again by themselves, such as older versions of Patroni. (tokens-become-stale)
 - name: tls renames a user
+  old: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: server}, clientSecretRef: {name: client}}}}}
+  patch: {spec: {etcd: {tls: {}, clientTLS: null}}}
+- name: the default is spelled out
   old: {spec: {etcd: {tls: null}}}
   patch: {spec: {etcd: {tls: {}}}}
+  warnings: []
 - name: tls renames nobody
-  old: {spec: {etcd: {tls: null, auth: {users: [*patroni]}}}}
-  patch: {spec: {etcd: {tls: {}}}}
+  old: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: server}, clientSecretRef: {name: client}}, auth: {users: [*patroni]}}}}
+  patch: {spec: {etcd: {tls: {}, clientTLS: null}}}
   warnings: []
 - name: own certificates stay
   old: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: server}, clientSecretRef: {name: client}}}}}

@@ -139,14 +139,15 @@ func TestCheck(t *testing.T) {
 		fails       bool
 		want        string
 	}{
-		{"a warning", etcd + "  replicas: 3", false, "WARN   in.yaml:1:1: This Etcd does not encrypt its traffic."},
-		{"a transition rule is no skip", test + etcd + "  replicas: 3", false, "(no-tls)\n2 passed"},
+		{"a warning", etcd + "  replicas: 3\n  etcd: {auth: {}}", false, "WARN   in.yaml:1:1: spec.etcd.auth has neither users"},
+		{"a transition rule is no skip", test + etcd + "  replicas: 3", false, "2 passed"},
 		{"a built-in rule", etcd + "  replicas: 3\n  storage: {size: 1Mi}", true, "FAIL  in.yaml:6:13: Etcd orders  (rules deny)\n      rules: spec.storage.size: "},
 		{"an unknown field", etcd + "  replica: 3", true, `schema: unknown field "spec.replica"`},
 		{"a required field", "{apiVersion: quorate.dev/v1alpha1, kind: EtcdBackup, metadata: {name: a}, spec: {}}", true, "schema: spec.etcdRef: Required value"},
 		{"no name", "{apiVersion: v1, kind: ConfigMap}", true, "schema: metadata.name: Required value"},
 		{"an unknown namespace", etcd + "  replicas: 3", false, "not checked without the manifest of the Namespace: production-baseline"},
-		{"an own rule that decides", production + etcd + "  replicas: 3", true, "A production Etcd needs TLS and a backup."},
+		{"an own rule that decides", production + etcd + "  replicas: 3\n  etcd: {insecure: true}", true,
+			"A production Etcd needs TLS and a backup."},
 		{"an own rule that reads", production + etcd + "  replicas: 3\n  etcd: {tls: {}}", false, "not checked without the live state: production-baseline"},
 		{"a policy", test + deployment, true, "rules: At most 3 replicas are allowed. (policy replica-limit)"},
 		{"a policy elsewhere", production + deployment, false, "2 passed"},

@@ -33,8 +33,9 @@ Exit codes:
   15  ErrBeyondReplicas: the replica is not needed, and its disk is empty
   16  ErrVolumeNotWritable: the volume belongs to another user
   17  ErrOldEntries: this etcd version would crash on log entries from etcd 3.5
+  18  ErrOtherProtocol: an adopted volume needs peer TLS turned on or off
   20  ErrWaited: timed out; try again
-Codes 10 to 17 repeat until their cause is fixed, and the message says how.
+Codes 10 to 18 repeat until their cause is fixed, and the message says how.
 Transient failures, such as an unreachable cluster, are retried for --patience.`
 
 func main() {

@@ -74,6 +74,8 @@ type Meta struct {
 	Derived *Derived `json:"derived,omitempty"`
 	// Origin is set if the Etcd may lack data of its predecessors, although its revision shows a restore. Older versions ignore it.
 	Origin *Origin `json:"origin,omitempty"`
+	// Protocols is set for an Etcd. A new Etcd whose spec names no TLS takes them over. Older versions did not write it.
+	Protocols *Protocols `json:"protocols,omitempty"`
 	// Compressed is set if the snapshot was compressed with zstd before its encryption. The schema stays the same on purpose: older
 	// versions then count and keep the snapshot, and fail when they read it. With a newer schema, they would choose older data.
 	Compressed bool `json:"compressed,omitempty"`
@@ -103,6 +105,12 @@ type Writer struct {
 	Policy string `json:"policy"`
 	// WindowSeconds is 0 if the command records no changes.
 	WindowSeconds int64 `json:"windowSeconds,omitempty"`
+}
+
+// Protocols says which of an Etcd's ports used TLS.
+type Protocols struct {
+	PeerTLS   bool `json:"peerTLS"`
+	ClientTLS bool `json:"clientTLS"`
 }
 
 // Origin is the stored form of an Etcd's status.origin.

@@ -42,7 +42,7 @@ controllers:
 # certificate renewals and protection.
 externalBackupsOnly: false
 
-# Let the manager write the Secrets that spec.etcd.tls and spec.etcd.auth need. An admission
+# Let the manager write the Secrets that an Etcd's default TLS and spec.etcd.auth need. An admission
 # policy limits it to Secrets of its own type.
 manageSecrets: true
 

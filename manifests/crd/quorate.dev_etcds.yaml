@@ -242,8 +242,8 @@ spec:
                             login:
                               default: Certificate
                               description: |-
-                                login is how the user proves its identity. Certificate needs tls or
-                                clientTLS. Defaults to Certificate.
+                                login is how the user proves its identity. Certificate needs TLS on the
+                                client port. Defaults to Certificate.
                               enum:
                               - Certificate
                               - Password
@@ -382,9 +382,9 @@ spec:
                         == m.name))
                   clientCertificates:
                     description: |-
-                      clientCertificates controls whether clients of an Etcd with tls or
-                      clientTLS need a certificate. With Ignored, only the members present one.
-                      Defaults to Required.
+                      clientCertificates controls whether clients that connect with TLS need a
+                      certificate. With Ignored, only the members present one, so it needs auth
+                      or insecure. Defaults to Required.
                     enum:
                     - Required
                     - Ignored
@@ -400,7 +400,7 @@ spec:
                   clientTLS:
                     description: |-
                       clientTLS enables TLS on the client port, with your own certificates.
-                      Without clientTLS or tls, clients use plain HTTP.
+                      The members also need peerTLS, or tls with clients set to false.
                     properties:
                       caSecretRef:
                         description: |-
@@ -480,6 +480,12 @@ spec:
                     maxLength: 512
                     pattern: ^[-A-Za-z0-9._:/@\[\]]*$
                     type: string
+                  insecure:
+                    description: |-
+                      insecure allows settings that admit unauthenticated clients or peers. An
+                      Etcd that is created with insecure, and without tls, clientTLS and peerTLS,
+                      uses plain HTTP. Setting or removing it later changes no protocol.
+                    type: boolean
                   metricsPort:
                     description: |-
                       metricsPort makes each member serve etcd's own metrics at this port, such
@@ -511,9 +517,9 @@ spec:
                     type: integer
                   peerTLS:
                     description: |-
-                      peerTLS enables TLS between members, with your own certificates. It cannot
-                      be enabled or disabled after the cluster has formed, but its Secret can be
-                      changed.
+                      peerTLS enables TLS between members, with your own certificates. It can be
+                      added to a running Etcd, and its Secret can be changed. TLS between members
+                      cannot be turned off after the cluster has formed.
                     properties:
                       caSecretRef:
                         description: |-
@@ -751,10 +757,17 @@ spec:
                           : has(self.snapshot)
                   tls:
                     description: |-
-                      tls enables TLS with certificates that the controller issues and renews.
-                      An empty object is enough. Clients mount the Secret NAME-client-tls. It
-                      cannot be set together with clientTLS.
+                      tls configures the certificates that the controller issues and renews.
+                      Clients mount the Secret NAME-client-tls. A new Etcd without tls, clientTLS,
+                      peerTLS and insecure behaves as with an empty tls, unless it takes over
+                      the data or the members of an open cluster. Add tls to close an open Etcd.
                     properties:
+                      clients:
+                        description: |-
+                          clients controls whether the controller issues the certificates of the
+                          client port. Defaults to true. Set it to false to use clientTLS instead, or
+                          to add TLS between members before the clients switch.
+                        type: boolean
                       dnsNames:
                         description: |-
                           dnsNames are added to the server certificate, which always has the names of
@@ -791,8 +804,8 @@ spec:
                       peers:
                         description: |-
                           peers controls whether members use TLS between each other. Defaults to
-                          true. Set it to false for a cluster that has formed without peer TLS, or
-                          that joins one. It is ignored if peerTLS is set.
+                          true. Set it to false to join a cluster without peer TLS. It is ignored if
+                          peerTLS is set.
                         type: boolean
                     type: object
                     x-kubernetes-validations:
@@ -821,7 +834,8 @@ spec:
                   reason: FieldValueInvalid
                   rule: |-
                     !has(self.auth) || has(self.auth.rootPasswordSecretRef)
-                    || (has(self.tls) || has(self.clientTLS)) && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
+                    || (has(self.clientTLS) || (has(self.tls) ? self.tls.?clients.orValue(true) : !has(self.peerTLS)))
+                      && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
                 - fieldPath: .metricsPort
                   message: 'This metricsPort is refused: etcd or its agent already
                     listens on it. Use another port, such as 2381. (metrics-port-distinct)'
@@ -832,12 +846,11 @@ spec:
                   message: 'These additional peer URLs are refused: without peer TLS,
                     anybody who reaches them could read and change all data. Set spec.etcd.tls
                     or spec.etcd.peerTLS, and write each URL as https://host:port
-                    in lower case. Move a cluster that has formed without peer TLS
-                    with a snapshot. (peer-urls-need-tls)'
+                    in lower case. (peer-urls-need-tls)'
                   reason: FieldValueInvalid
                   rule: |-
                     !has(self.additionalAdvertisePeerURLs)
-                    || (has(self.peerTLS) || has(self.tls) && self.tls.?peers.orValue(true))
+                    || (has(self.peerTLS) || (has(self.tls) ? self.tls.?peers.orValue(true) : !has(self.clientTLS)))
                       && self.additionalAdvertisePeerURLs.all(m, m.urls.all(u, u.matches(r'^https://([a-z0-9-]+(\.[a-z0-9-]+)*|\[[0-9a-f:]+\]):[0-9]+$')))
                 - fieldPath: .quota
                   message: 'This quota is refused: it must be between 64Mi and 16Gi,
@@ -851,9 +864,10 @@ spec:
                 - fieldPath: .tls
                   message: 'Setting both tls and clientTLS is refused: the client
                     port has one certificate. Use tls to let Quorate issue it, or
-                    clientTLS for your own. (tls-or-client-tls)'
+                    clientTLS for your own. To let Quorate issue only the peer certificate,
+                    set tls.clients to false. (tls-or-client-tls)'
                   reason: FieldValueForbidden
-                  rule: '!(has(self.tls) && has(self.clientTLS))'
+                  rule: '!(has(self.tls) && self.tls.?clients.orValue(true) && has(self.clientTLS))'
                 - fieldPath: .auth
                   message: 'A user with login Certificate is refused: this Etcd verifies
                     no client certificates, so the user could not log in. Set login
@@ -862,7 +876,8 @@ spec:
                   reason: FieldValueInvalid
                   rule: |-
                     !self.?auth.?users.hasValue() || self.auth.users.all(u, u.login == 'Password')
-                    || (has(self.tls) || has(self.clientTLS)) && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
+                    || (has(self.clientTLS) || (has(self.tls) ? self.tls.?clients.orValue(true) : !has(self.peerTLS)))
+                      && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
               networkPolicy:
                 description: |-
                   networkPolicy creates a NetworkPolicy that admits only the members, the
@@ -1478,10 +1493,10 @@ spec:
                     type: string
                   onResize:
                     description: |-
-                      onResize controls what happens when size increases and the StorageClass
-                      cannot expand volumes. Keep leaves the volumes as they are. Replace gives
-                      the members new volumes one at a time, and requires at least three
-                      members. Defaults to Keep.
+                      onResize controls what happens when size is lowered, or when it increases
+                      and the StorageClass cannot expand volumes. Keep leaves the volumes as they
+                      are. Replace gives the members new volumes one at a time, and requires at
+                      least three members. Defaults to Keep.
                     enum:
                     - Keep
                     - Replace
@@ -1516,7 +1531,7 @@ spec:
                     default: 8Gi
                     description: |-
                       size is the capacity that each member's PVC requests. Defaults to 8Gi.
-                      Increasing it expands the volumes. Volumes cannot shrink.
+                      Increasing it expands the volumes. Lowering it needs onResize: Replace.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
@@ -1687,7 +1702,7 @@ spec:
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
                   joined the existing cluster as a voting member. ClusterShared, Paused,
                   VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
-                  DataOutdated, CARotationBlocked, PriorityOmitted, RequestsOmitted,
+                  DataOutdated, Open, CARotationBlocked, PriorityOmitted, RequestsOmitted,
                   Reconciling and Stalled are absent instead of False.
                 items:
                   description: Condition contains details for one aspect of the current
@@ -1748,6 +1763,24 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              connection:
+                description: connection says how a client connects.
+                properties:
+                  endpoint:
+                    description: endpoint is the URL of the client Service.
+                    maxLength: 300
+                    minLength: 1
+                    pattern: ^https?://[^/\s]+:[0-9]{1,5}$
+                    type: string
+                  secretName:
+                    description: |-
+                      secretName is the Secret with ca.crt, tls.crt and tls.key for clients. It is
+                      set if the controller issues the certificates.
+                    maxLength: 253
+                    type: string
+                required:
+                - endpoint
+                type: object
               disks:
                 description: |-
                   disks describes the data on each member's volume, at most 9 entries. It is
@@ -2229,6 +2262,17 @@ spec:
                 maxItems: 40
                 type: array
                 x-kubernetes-list-type: atomic
+              peerTLS:
+                description: |-
+                  peerTLS is Enabled if the members use TLS between each other, and Disabled
+                  if they do not. It is Preparing and then Switching while TLS is added. From
+                  Switching on, a spec without tls, clientTLS and peerTLS means an empty tls.
+                enum:
+                - Disabled
+                - Preparing
+                - Switching
+                - Enabled
+                type: string
               problems:
                 description: |-
                   problems has the cause, the risk and the steps of messages in conditions,
@@ -2968,6 +3012,25 @@ spec:
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
+                  requested:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: requested is the last spec.storage.size that the
+                      controller has seen.
+                    maxLength: 32
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                  shrinking:
+                    description: |-
+                      shrinking has the UIDs of the PVCs that have yet to be replaced, because
+                      spec.storage.size was lowered. At most 9.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 9
+                    type: array
+                    x-kubernetes-list-type: atomic
                   singlePod:
                     description: |-
                       singlePod is true if a member's PVC has the access mode ReadWriteOncePod,
@@ -3150,8 +3213,10 @@ spec:
             client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
           reason: FieldValueForbidden
           rule: |-
-            !oldSelf.?status.?clusterID.hasValue()
-            || !(oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.clientTLS))
+            !oldSelf.?status.?clusterID.hasValue() || !oldSelf.spec.?etcd.?clientTLS.hasValue() || self.spec.?etcd.?clientTLS.hasValue()
+            // Client TLS is turned off. A spec that names no TLS has it if the members use TLS between each other.
+            || (self.spec.?etcd.?tls.hasValue() ? !self.spec.etcd.tls.?clients.orValue(true)
+              : self.spec.?etcd.?peerTLS.hasValue() || !(has(oldSelf.status.peerTLS) && oldSelf.status.peerTLS in ['Switching', 'Enabled']))
             || has(oldSelf.status.trustedManagedCAs) && 'client' in oldSelf.status.trustedManagedCAs
         - fieldPath: .spec.replicas
           message: 'Changing replicas and removing bootstrap members in one update
@@ -3173,31 +3238,39 @@ spec:
                 && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.all(o,
                   self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))))
         - fieldPath: .spec.etcd
-          message: 'Changing peerPort, or enabling or disabling peerTLS, is refused:
-            both are part of the peer URL under which each member is registered. Instead,
-            create a new Etcd with the new settings that joins this cluster through
-            bootstrapWithExistingCluster. (peer-address-immutable)'
+          message: 'Changing peerPort is refused: it is part of the peer URL under
+            which each member is registered. Instead, create a new Etcd with the new
+            port that joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)'
           reason: FieldValueForbidden
           rule: |-
             !(has(oldSelf.status) && has(oldSelf.status.clusterID)
-              && ((has(oldSelf.spec.etcd) ? oldSelf.spec.etcd.peerPort : 2380)
-                  != (has(self.spec.etcd) ? self.spec.etcd.peerPort : 2380)
-                || (oldSelf.spec.?etcd.?peerTLS.hasValue()
-                  ? !self.spec.?etcd.?peerTLS.hasValue() && !(self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
-                  : self.spec.?etcd.?peerTLS.hasValue() && !(oldSelf.spec.?etcd.?tls.hasValue() && oldSelf.spec.etcd.tls.?peers.orValue(true)))))
+              && (has(oldSelf.spec.etcd) ? oldSelf.spec.etcd.peerPort : 2380) != (has(self.spec.etcd) ? self.spec.etcd.peerPort : 2380))
         - fieldPath: .spec.etcd
-          message: 'This change of spec.etcd.tls is refused: it would change how the
-            members connect to each other. To add TLS to a cluster that has no peer
-            TLS, set tls.peers to false. To stop using Quorate''s peer certificate,
-            set peerTLS in the same change. (peer-tls-issuer-immutable)'
+          message: 'Removing peerTLS is refused: Quorate would issue the peer certificate,
+            but the running members do not trust its CA. Keep peerTLS. (peer-tls-issuer-immutable)'
+          reason: FieldValueForbidden
+          rule: |-
+            !oldSelf.?status.?clusterID.hasValue() || !oldSelf.spec.?etcd.?peerTLS.hasValue() || self.spec.?etcd.?peerTLS.hasValue()
+            // No member relies on the certificate yet, or peer-tls-kept decides.
+            || has(oldSelf.status.peerTLS) && oldSelf.status.peerTLS in ['Disabled', 'Preparing']
+            || (self.spec.?etcd.?tls.hasValue() ? !self.spec.etcd.tls.?peers.orValue(true) : self.spec.?etcd.?clientTLS.hasValue())
+            || has(oldSelf.status.trustedManagedCAs) && 'peer' in oldSelf.status.trustedManagedCAs
+        - fieldPath: .spec.etcd
+          message: 'Turning off TLS between members is refused: the members could
+            not reach each other. Set peerTLS, or set tls without peers: false. To
+            use clientTLS beside Quorate''s peer certificate, set tls.clients to false.
+            (peer-tls-kept)'
           reason: FieldValueForbidden
           rule: |-
             !oldSelf.?status.?clusterID.hasValue()
+            // The new spec asks for it, or names no TLS. The old one did the same.
             || self.spec.?etcd.?peerTLS.hasValue()
-            || (oldSelf.spec.?etcd.?tls.hasValue() && !has(oldSelf.spec.etcd.peerTLS) && oldSelf.spec.etcd.tls.?peers.orValue(true))
-              == (self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
-            || oldSelf.spec.?etcd.?peerTLS.hasValue()
-              && has(oldSelf.status.trustedManagedCAs) && 'peer' in oldSelf.status.trustedManagedCAs
+            || (self.spec.?etcd.?tls.hasValue() ? self.spec.etcd.tls.?peers.orValue(true) : !self.spec.?etcd.?clientTLS.hasValue())
+            || !oldSelf.spec.?etcd.?peerTLS.hasValue()
+              && (oldSelf.spec.?etcd.?tls.hasValue() ? !oldSelf.spec.etcd.tls.?peers.orValue(true) : oldSelf.spec.?etcd.?clientTLS.hasValue())
+            // The members do not use it. Earlier releases did not record that, and gave a spec that names no TLS none.
+            || (has(oldSelf.status.peerTLS) ? oldSelf.status.peerTLS in ['Disabled', 'Preparing']
+              : !oldSelf.spec.?etcd.?peerTLS.hasValue() && !oldSelf.spec.?etcd.?tls.hasValue())
         - fieldPath: .spec.etcd
           message: 'Adding restoreFrom while the cluster is forming is refused: its
             members may already be starting without data. To restore now, delete this
@@ -3281,13 +3354,13 @@ spec:
                 && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
                   && self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
         - fieldPath: .spec.storage.size
-          message: 'Reducing storage.size is refused: PVCs cannot shrink, and the
-            database may not fit on a smaller volume. Keep the current size, or create
-            a smaller Etcd that joins this cluster through bootstrapWithExistingCluster.
-            (storage-not-smaller)'
+          message: 'Reducing storage.size is refused: PVCs cannot shrink. To give
+            the members smaller volumes one at a time, set storage.onResize to Replace,
+            which needs at least three members. (storage-not-smaller)'
           reason: FieldValueForbidden
           rule: |-
-            [?self.spec.?storage.?size].all(size, [?oldSelf.?status.?space.?volume].all(volume, [?oldSelf.spec.?storage.?size].all(before,
+            self.spec.?storage.?onResize.hasValue() && self.spec.storage.onResize == 'Replace' && self.spec.replicas >= 3
+            || [?self.spec.?storage.?size].all(size, [?oldSelf.?status.?space.?volume].all(volume, [?oldSelf.spec.?storage.?size].all(before,
               !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
         - fieldPath: .spec.etcd
           message: 'Upgrading to this minor version of etcd is refused: every member

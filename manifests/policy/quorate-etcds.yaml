@@ -52,7 +52,8 @@ spec:
   - expression: |-
       variables.specEtcd == null || (
       !has(variables.specEtcd.auth) || has(variables.specEtcd.auth.rootPasswordSecretRef)
-      || (has(variables.specEtcd.tls) || has(variables.specEtcd.clientTLS)) && (!has(variables.specEtcd.clientCertificates) || variables.specEtcd.clientCertificates != 'Ignored')
+      || (has(variables.specEtcd.clientTLS) || (has(variables.specEtcd.tls) ? variables.specEtcd.tls.?clients.orValue(true) : !has(variables.specEtcd.peerTLS)))
+        && (!has(variables.specEtcd.clientCertificates) || variables.specEtcd.clientCertificates != 'Ignored')
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
     message: 'spec.etcd.auth without rootPasswordSecretRef is refused: this Etcd verifies
       no client certificates, so nobody could log in as root. Set rootPasswordSecretRef,
@@ -163,14 +164,34 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
-      !oldObject.?status.?clusterID.hasValue()
-      || !(oldObject.spec.?etcd.?clientTLS.hasValue() && object.spec.?etcd.?tls.hasValue() && !has(object.spec.etcd.clientTLS))
+      !oldObject.?status.?clusterID.hasValue() || !oldObject.spec.?etcd.?clientTLS.hasValue() || object.spec.?etcd.?clientTLS.hasValue()
+      // Client TLS is turned off. A spec that names no TLS has it if the members use TLS between each other.
+      || (object.spec.?etcd.?tls.hasValue() ? !object.spec.etcd.tls.?clients.orValue(true)
+        : object.spec.?etcd.?peerTLS.hasValue() || !(has(oldObject.status.peerTLS) && oldObject.status.peerTLS in ['Switching', 'Enabled']))
       || has(oldObject.status.trustedManagedCAs) && 'client' in oldObject.status.trustedManagedCAs
       )
     message: 'Replacing clientTLS with tls is refused: the running members do not
       trust Quorate''s CA, and Quorate could not restart them safely. Turn client
       TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
     reason: Forbidden
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      !variables.clients_authenticated__admitsAnyClient[0] || variables.clients_authenticated__mayBeOpen || oldObject != null && variables.clients_authenticated__admitsAnyClient[1]
+      )
+    message: 'These settings are refused: any pod could read and overwrite every key.
+      Use TLS with client certificates, or set spec.etcd.auth. To accept that, set
+      spec.etcd.insecure to true, and keep tls if the traffic should be encrypted.
+      (clients-authenticated)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
+      object.spec.?etcd.?tls.hasValue() || !variables.clients_switch_on_purpose__protocols[0].issuesClientTLS
+      || variables.clients_switch_on_purpose__protocols[1].issuesClientTLS || variables.clients_switch_on_purpose__protocols[1].hasOwnClientTLS
+      )
+    message: 'Removing spec.etcd.tls is refused: the members keep TLS between each
+      other, so the Etcd would get the default, and lock out every client without
+      a certificate. To switch the clients to TLS, set spec.etcd.tls to {}. (clients-switch-on-purpose)'
+    reason: Invalid
   - expression: |-
       variables.specEtcdAutoCompaction == null || (
       !has(variables.specEtcdAutoCompaction.retention) ? variables.specEtcdAutoCompaction.mode == 'Never'
@@ -191,6 +212,16 @@ spec:
     messageExpression: |-
       'The name %s%s is refused: Kubernetes could not create the pods of this Etcd. Use at most 52 lowercase letters, digits and dashes, starting with a letter. (etcd-name)'.format([
         object.metadata.name, object.metadata.name.size() > 52 ? ' (%d characters)'.format([object.metadata.name.size()]) : ''])
+    reason: Invalid
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      !object.spec.?etcd.?auth.hasValue() || oldObject != null && oldObject.spec.?etcd == object.spec.?etcd
+      || variables.logins_need_client_tls__hasDefaultTLS || has(object.spec.etcd.tls) || has(object.spec.etcd.clientTLS) || has(object.spec.etcd.peerTLS)
+      || has(object.spec.etcd.auth.rootPasswordSecretRef) && object.spec.etcd.auth.?users.orValue([]).all(u, u.login == 'Password')
+      )
+    message: 'spec.etcd.auth is refused: this Etcd has no TLS, so nobody could log
+      in with a certificate. Set spec.etcd.tls to {}, or set rootPasswordSecretRef
+      and give every user the login Password. (logins-need-client-tls)'
     reason: Invalid
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -228,6 +259,17 @@ spec:
         : 'all bootstrap members'])
     reason: Forbidden
   - expression: |-
+      request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
+      variables.open_etcd_exposed__mayBeOpen
+      || !(variables.open_etcd_exposed__admitsAnyClient[0] && variables.open_etcd_exposed__exposesService)
+        && (has(object.spec.networkPolicy) || !has(oldObject.spec.networkPolicy)
+          || !variables.open_etcd_exposed__admitsAnyClient[0] && variables.open_etcd_exposed__protocols[0].hasPeerTLS)
+      )
+    message: 'This change of spec.service or spec.networkPolicy is refused: the Etcd
+      is open, so more callers could read and overwrite every key. Set spec.etcd.tls
+      to {}. To accept that, set spec.etcd.insecure to true. (open-etcd-exposed)'
+    reason: Forbidden
+  - expression: |-
       request.?subResource.orValue('') != '' || (
       variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, name.matches(
         '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$'))
@@ -257,30 +299,50 @@ spec:
   - expression: |-
       oldObject == null || (
       !(has(oldObject.status) && has(oldObject.status.clusterID)
-        && ((has(oldObject.spec.etcd) ? oldObject.spec.etcd.peerPort : 2380)
-            != (has(object.spec.etcd) ? object.spec.etcd.peerPort : 2380)
-          || (oldObject.spec.?etcd.?peerTLS.hasValue()
-            ? !object.spec.?etcd.?peerTLS.hasValue() && !(object.spec.?etcd.?tls.hasValue() && object.spec.etcd.tls.?peers.orValue(true))
-            : object.spec.?etcd.?peerTLS.hasValue() && !(oldObject.spec.?etcd.?tls.hasValue() && oldObject.spec.etcd.tls.?peers.orValue(true)))))
+        && (has(oldObject.spec.etcd) ? oldObject.spec.etcd.peerPort : 2380) != (has(object.spec.etcd) ? object.spec.etcd.peerPort : 2380))
       )
-    message: 'Changing peerPort, or enabling or disabling peerTLS, is refused: both
-      are part of the peer URL under which each member is registered. Instead, create
-      a new Etcd with the new settings that joins this cluster through bootstrapWithExistingCluster.
-      (peer-address-immutable)'
+    message: 'Changing peerPort is refused: it is part of the peer URL under which
+      each member is registered. Instead, create a new Etcd with the new port that
+      joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)'
+    reason: Forbidden
+  - expression: |-
+      oldObject == null || (
+      !oldObject.?status.?clusterID.hasValue() || !oldObject.spec.?etcd.?peerTLS.hasValue() || object.spec.?etcd.?peerTLS.hasValue()
+      // No member relies on the certificate yet, or peer-tls-kept decides.
+      || has(oldObject.status.peerTLS) && oldObject.status.peerTLS in ['Disabled', 'Preparing']
+      || (object.spec.?etcd.?tls.hasValue() ? !object.spec.etcd.tls.?peers.orValue(true) : object.spec.?etcd.?clientTLS.hasValue())
+      || has(oldObject.status.trustedManagedCAs) && 'peer' in oldObject.status.trustedManagedCAs
+      )
+    message: 'Removing peerTLS is refused: Quorate would issue the peer certificate,
+      but the running members do not trust its CA. Keep peerTLS. (peer-tls-issuer-immutable)'
     reason: Forbidden
   - expression: |-
       oldObject == null || (
       !oldObject.?status.?clusterID.hasValue()
+      // The new spec asks for it, or names no TLS. The old one did the same.
       || object.spec.?etcd.?peerTLS.hasValue()
-      || (oldObject.spec.?etcd.?tls.hasValue() && !has(oldObject.spec.etcd.peerTLS) && oldObject.spec.etcd.tls.?peers.orValue(true))
-        == (object.spec.?etcd.?tls.hasValue() && object.spec.etcd.tls.?peers.orValue(true))
-      || oldObject.spec.?etcd.?peerTLS.hasValue()
-        && has(oldObject.status.trustedManagedCAs) && 'peer' in oldObject.status.trustedManagedCAs
+      || (object.spec.?etcd.?tls.hasValue() ? object.spec.etcd.tls.?peers.orValue(true) : !object.spec.?etcd.?clientTLS.hasValue())
+      || !oldObject.spec.?etcd.?peerTLS.hasValue()
+        && (oldObject.spec.?etcd.?tls.hasValue() ? !oldObject.spec.etcd.tls.?peers.orValue(true) : oldObject.spec.?etcd.?clientTLS.hasValue())
+      // The members do not use it. Earlier releases did not record that, and gave a spec that names no TLS none.
+      || (has(oldObject.status.peerTLS) ? oldObject.status.peerTLS in ['Disabled', 'Preparing']
+        : !oldObject.spec.?etcd.?peerTLS.hasValue() && !oldObject.spec.?etcd.?tls.hasValue())
       )
-    message: 'This change of spec.etcd.tls is refused: it would change how the members
-      connect to each other. To add TLS to a cluster that has no peer TLS, set tls.peers
-      to false. To stop using Quorate''s peer certificate, set peerTLS in the same
-      change. (peer-tls-issuer-immutable)'
+    message: 'Turning off TLS between members is refused: the members could not reach
+      each other. Set peerTLS, or set tls without peers: false. To use clientTLS beside
+      Quorate''s peer certificate, set tls.clients to false. (peer-tls-kept)'
+    reason: Forbidden
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      !object.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
+      || oldObject.?spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
+      || (oldObject.?status.?clusterID.hasValue() && has(oldObject.status.peerTLS) ? oldObject.status.peerTLS == 'Enabled'
+        : variables.peer_urls_after_tls__hasDefaultTLS || has(object.spec.etcd.tls) || has(object.spec.etcd.peerTLS) || has(object.spec.etcd.clientTLS))
+      )
+    message: 'Additional peer URLs are refused: the members do not use TLS between
+      each other, so anybody who reaches those URLs could read and change all data.
+      Set spec.etcd.tls or spec.etcd.peerTLS first, and wait until status.peerTLS
+      is Enabled. (peer-urls-after-tls)'
     reason: Forbidden
   - expression: |-
       variables.spec == null || (
@@ -304,13 +366,12 @@ spec:
   - expression: |-
       variables.specEtcd == null || (
       !has(variables.specEtcd.additionalAdvertisePeerURLs)
-      || (has(variables.specEtcd.peerTLS) || has(variables.specEtcd.tls) && variables.specEtcd.tls.?peers.orValue(true))
+      || (has(variables.specEtcd.peerTLS) || (has(variables.specEtcd.tls) ? variables.specEtcd.tls.?peers.orValue(true) : !has(variables.specEtcd.clientTLS)))
         && variables.specEtcd.additionalAdvertisePeerURLs.all(m, m.urls.all(u, u.matches(r'^https://([a-z0-9-]+(\.[a-z0-9-]+)*|\[[0-9a-f:]+\]):[0-9]+$')))
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
     message: 'These additional peer URLs are refused: without peer TLS, anybody who
       reaches them could read and change all data. Set spec.etcd.tls or spec.etcd.peerTLS,
-      and write each URL as https://host:port in lower case. Move a cluster that has
-      formed without peer TLS with a snapshot. (peer-urls-need-tls)'
+      and write each URL as https://host:port in lower case. (peer-urls-need-tls)'
     reason: Invalid
   - expression: |-
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
@@ -324,6 +385,17 @@ spec:
       while the cluster also has members of others: they need the URLs to reach this
       Etcd''s members. Finish or cancel the move, and wait until condition ClusterShared
       is gone. Until then, you can add URLs. (peer-urls-still-needed)'
+    reason: Forbidden
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      variables.peers_authenticated__protocols[0].hasPeerTLS || variables.peers_authenticated__mayBeOpen
+      || oldObject != null && !variables.peers_authenticated__protocols[1].hasPeerTLS
+      || oldObject.?status.?peerTLS.hasValue() && oldObject.status.peerTLS in ['Disabled', 'Preparing']
+      )
+    message: 'These settings are refused: without TLS between members, any pod could
+      read and overwrite every key through the peer port. Set spec.etcd.peerTLS, or
+      spec.etcd.tls without peers: false. To accept that, set spec.etcd.insecure to
+      true. (peers-authenticated)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -465,6 +537,20 @@ spec:
         ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
+      request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
+      object.spec.?storage.?onResize != optional.of('Replace') || !oldObject.?status.?space.?volume.hasValue()
+      || !has(oldObject.status.space.quota)
+      || variables.smaller_storage_fits__size >= quantity(string(oldObject.spec.storage.size)).asApproximateFloat()
+      || variables.smaller_storage_fits__size >= quantity(string(oldObject.status.space.volume)).asApproximateFloat()
+      || variables.smaller_storage_fits__quota * 2.5 <= variables.smaller_storage_fits__size
+        && [?oldObject.status.space.?size].all(database, quantity(string(database)).asApproximateFloat() <= variables.smaller_storage_fits__quota * 0.9)
+      )
+    message: 'Reducing storage.size is refused: the database and its quota would not
+      fit. The quota can be at most 40% of the new size, and the database at most
+      90% of the quota. status.space has both. Lower spec.etcd.quota in the same change,
+      or choose a larger size. (smaller-storage-fits)'
+    reason: Forbidden
+  - expression: |-
       oldObject == null || (
       !(oldObject.spec.replicas == 0
         && has(oldObject.status) && has(oldObject.status.bootstrapWithExistingClusterMembers)
@@ -480,12 +566,13 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
-      [?object.spec.?storage.?size].all(size, [?oldObject.?status.?space.?volume].all(volume, [?oldObject.spec.?storage.?size].all(before,
+      object.spec.?storage.?onResize.hasValue() && object.spec.storage.onResize == 'Replace' && object.spec.replicas >= 3
+      || [?object.spec.?storage.?size].all(size, [?oldObject.?status.?space.?volume].all(volume, [?oldObject.spec.?storage.?size].all(before,
         !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
       )
-    message: 'Reducing storage.size is refused: PVCs cannot shrink, and the database
-      may not fit on a smaller volume. Keep the current size, or create a smaller
-      Etcd that joins this cluster through bootstrapWithExistingCluster. (storage-not-smaller)'
+    message: 'Reducing storage.size is refused: PVCs cannot shrink. To give the members
+      smaller volumes one at a time, set storage.onResize to Replace, which needs
+      at least three members. (storage-not-smaller)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -504,15 +591,17 @@ spec:
     reason: Invalid
   - expression: |-
       variables.specEtcd == null || (
-      !(has(variables.specEtcd.tls) && has(variables.specEtcd.clientTLS))
+      !(has(variables.specEtcd.tls) && variables.specEtcd.tls.?clients.orValue(true) && has(variables.specEtcd.clientTLS))
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
     message: 'Setting both tls and clientTLS is refused: the client port has one certificate.
-      Use tls to let Quorate issue it, or clientTLS for your own. (tls-or-client-tls)'
+      Use tls to let Quorate issue it, or clientTLS for your own. To let Quorate issue
+      only the peer certificate, set tls.clients to false. (tls-or-client-tls)'
     reason: Forbidden
   - expression: |-
       variables.specEtcd == null || (
       !variables.specEtcd.?auth.?users.hasValue() || variables.specEtcd.auth.users.all(u, u.login == 'Password')
-      || (has(variables.specEtcd.tls) || has(variables.specEtcd.clientTLS)) && (!has(variables.specEtcd.clientCertificates) || variables.specEtcd.clientCertificates != 'Ignored')
+      || (has(variables.specEtcd.clientTLS) || (has(variables.specEtcd.tls) ? variables.specEtcd.tls.?clients.orValue(true) : !has(variables.specEtcd.peerTLS)))
+        && (!has(variables.specEtcd.clientCertificates) || variables.specEtcd.clientCertificates != 'Ignored')
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
     message: 'A user with login Certificate is refused: this Etcd verifies no client
       certificates, so the user could not log in. Set login to Password, or set tls
@@ -634,14 +723,110 @@ spec:
     name: specEtcdBootstrapWithExistingCluster
   - expression: oldObject.?spec.?etcd.?bootstrapWithExistingCluster.orValue(null)
     name: oldSpecEtcdBootstrapWithExistingCluster
+  - expression: |-
+      oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
+      : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
+    name: clients_authenticated__hasDefaultTLS
+  - expression: |-
+      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
+        'issuesClientTLS':
+          has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.clients_authenticated__hasDefaultTLS,
+        'hasOwnClientTLS': has(c.clientTLS),
+        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.clients_authenticated__hasDefaultTLS),
+        'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
+        'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
+      })
+    name: clients_authenticated__protocols
+  - expression: variables.clients_authenticated__protocols.map(p, (p.issuesClientTLS
+      || p.hasOwnClientTLS) && !p.ignoresCertificates)
+    name: clients_authenticated__verifiesCertificates
+  - expression: '[0, 1].map(i, !variables.clients_authenticated__verifiesCertificates[i]
+      && !variables.clients_authenticated__protocols[i].hasAuth)'
+    name: clients_authenticated__admitsAnyClient
+  - expression: |-
+      object.spec.?etcd.?insecure.orValue(false) || oldObject == null && (
+        object.spec.?storage.?adoptClusterID.hasValue() || object.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
+        || object.spec.?etcd.?restoreFrom.hasValue() || object.metadata.?labels[?'velero.io/restore-name'].hasValue())
+    name: clients_authenticated__mayBeOpen
+  - expression: |-
+      oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
+      : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
+    name: clients_switch_on_purpose__hasDefaultTLS
+  - expression: |-
+      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
+        'issuesClientTLS':
+          has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.clients_switch_on_purpose__hasDefaultTLS,
+        'hasOwnClientTLS': has(c.clientTLS),
+        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.clients_switch_on_purpose__hasDefaultTLS),
+        'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
+        'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
+      })
+    name: clients_switch_on_purpose__protocols
   - expression: object.?spec.?etcd.?autoCompaction.orValue(null)
     name: specEtcdAutoCompaction
   - expression: oldObject.?spec.?etcd.?autoCompaction.orValue(null)
     name: oldSpecEtcdAutoCompaction
+  - expression: |-
+      oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
+      : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
+    name: logins_need_client_tls__hasDefaultTLS
   - expression: object.?spec.?pod.orValue(null)
     name: specPod
   - expression: oldObject.?spec.?pod.orValue(null)
     name: oldSpecPod
+  - expression: |-
+      oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
+      : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
+    name: open_etcd_exposed__hasDefaultTLS
+  - expression: |-
+      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
+        'issuesClientTLS':
+          has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.open_etcd_exposed__hasDefaultTLS,
+        'hasOwnClientTLS': has(c.clientTLS),
+        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.open_etcd_exposed__hasDefaultTLS),
+        'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
+        'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
+      })
+    name: open_etcd_exposed__protocols
+  - expression: variables.open_etcd_exposed__protocols.map(p, (p.issuesClientTLS ||
+      p.hasOwnClientTLS) && !p.ignoresCertificates)
+    name: open_etcd_exposed__verifiesCertificates
+  - expression: '[0, 1].map(i, !variables.open_etcd_exposed__verifiesCertificates[i]
+      && !variables.open_etcd_exposed__protocols[i].hasAuth)'
+    name: open_etcd_exposed__admitsAnyClient
+  - expression: |-
+      object.spec.?etcd.?insecure.orValue(false) || oldObject == null && (
+        object.spec.?storage.?adoptClusterID.hasValue() || object.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
+        || object.spec.?etcd.?restoreFrom.hasValue() || object.metadata.?labels[?'velero.io/restore-name'].hasValue())
+    name: open_etcd_exposed__mayBeOpen
+  - expression: |-
+      object.spec.?service.?type.orValue('ClusterIP') != 'ClusterIP' && object.spec.?service.?type != oldObject.spec.?service.?type
+      || object.spec.?service.?type == optional.of('LoadBalancer') && size(object.spec.service.?loadBalancerSourceRanges.orValue([])) == 0
+        && size(oldObject.spec.?service.?loadBalancerSourceRanges.orValue([])) > 0
+    name: open_etcd_exposed__exposesService
+  - expression: |-
+      oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
+      : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
+    name: peer_urls_after_tls__hasDefaultTLS
+  - expression: |-
+      oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
+      : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
+    name: peers_authenticated__hasDefaultTLS
+  - expression: |-
+      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
+        'issuesClientTLS':
+          has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.peers_authenticated__hasDefaultTLS,
+        'hasOwnClientTLS': has(c.clientTLS),
+        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.peers_authenticated__hasDefaultTLS),
+        'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
+        'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
+      })
+    name: peers_authenticated__protocols
+  - expression: |-
+      object.spec.?etcd.?insecure.orValue(false) || oldObject == null && (
+        object.spec.?storage.?adoptClusterID.hasValue() || object.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
+        || object.spec.?etcd.?restoreFrom.hasValue() || object.metadata.?labels[?'velero.io/restore-name'].hasValue())
+    name: peers_authenticated__mayBeOpen
   - expression: object.?spec.?etcd.?restoreFrom.?objectStore.orValue(null)
     name: specEtcdRestoreFromObjectStore
   - expression: oldObject.?spec.?etcd.?restoreFrom.?objectStore.orValue(null)
@@ -650,6 +835,12 @@ spec:
     name: specEtcdRestoreFrom
   - expression: oldObject.?spec.?etcd.?restoreFrom.orValue(null)
     name: oldSpecEtcdRestoreFrom
+  - expression: quantity(string(object.spec.storage.size)).asApproximateFloat()
+    name: smaller_storage_fits__size
+  - expression: |-
+      quantity(string(object.spec.?etcd.?quota.or(object.spec.?etcd.?quotaBackendBytes).orValue(oldObject.status.space.quota)))
+        .asApproximateFloat()
+    name: smaller_storage_fits__quota
   - expression: object.?spec.?storage.orValue(null)
     name: specStorage
   - expression: oldObject.?spec.?storage.orValue(null)

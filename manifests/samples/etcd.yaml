@@ -5,8 +5,9 @@
 #   kubectl scale etcd orders --replicas=5
 #   kubectl explain etcd.spec          # describe every field
 #
-# It requires a default StorageClass and one node per member. Clients connect over plain
-# HTTP to http://orders.default.svc:2379. For production, start from etcd-production.yaml.
+# It requires a default StorageClass and one node per member. Clients connect to
+# https://orders.default.svc:2379, with the certificates in the Secret orders-client-tls.
+# For production, start from etcd-production.yaml.
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata:

@@ -45,6 +45,7 @@ webhooks:
       || request.resource.resource == "talosetcdbackups"
       || request.resource.resource == "etcdbackups"
       || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
+      || object[?"metadata"][?"labels"][?"velero.io/restore-name"] != oldObject[?"metadata"][?"labels"][?"velero.io/restore-name"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]
@@ -148,6 +149,7 @@ webhooks:
       || request.resource.resource == "talosetcdbackups"
       || request.resource.resource == "etcdbackups"
       || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
+      || object[?"metadata"][?"labels"][?"velero.io/restore-name"] != oldObject[?"metadata"][?"labels"][?"velero.io/restore-name"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -149,6 +150,10 @@ func (c *etcdSubject) identify(meta *snapshot.Meta) {
 	meta.EtcdUID, meta.EtcdClusterID = string(c.etcd.UID), string(c.etcd.Status.ClusterID)
 	meta.DataDisputed = c.etcd.Status.Repair.DataDisputed
 	backup.SetOrigin(meta, c.etcd)
+	if status := c.etcd.Status; status.Connection != nil {
+		hasClientTLS := strings.HasPrefix(string(status.Connection.Endpoint), "https://")
+		meta.Protocols = &snapshot.Protocols{PeerTLS: status.PeerTLS.ListensWithTLS(), ClientTLS: hasClientTLS}
+	}
 }
 
 // Pinned returns the snapshots that unfinished operations name. While the members have different data, and until the

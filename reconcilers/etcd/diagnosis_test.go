@@ -192,6 +192,7 @@ func TestQuotedRPCErrorsAreUnwrapped(t *testing.T) {
 // healthyLifeWithTLS returns three members on three nodes, whose certificates last for three months.
 func healthyLifeWithTLS(t *testing.T) *life {
 	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: new(int32(3)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))}, Etcd: &v1alpha1.EtcdConfig{
+		Insecure:   true,
 		ClientPort: 2379, PeerPort: 2380,
 		ClientTLS: &v1alpha1.ClientTLS{ServerSecretRef: v1alpha1.LocalRef{Name: "server"}, ClientSecretRef: v1alpha1.LocalRef{Name: "client"}},
 	}})

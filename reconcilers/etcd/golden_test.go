@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -82,7 +83,9 @@ func renderedFor(t *testing.T, input string) string {
 			if new(client.CreateOptions).ApplyOptions(options).DryRun != nil {
 				return nil
 			}
-			record("created "+o.GetName(), o)
+			if _, hasRandomKeys := o.(*corev1.Secret); !hasRandomKeys {
+				record("created "+o.GetName(), o)
+			}
 			return c.Create(ctx, o)
 		},
 	})
@@ -92,8 +95,11 @@ func renderedFor(t *testing.T, input string) string {
 	for _, key := range slices.Sorted(maps.Keys(sent)) {
 		documents = append(documents, sent[key])
 	}
-	return strings.Join(documents, "---\n")
+	return issuedCA.ReplaceAllString(strings.Join(documents, "---\n"), "${1}(random)")
 }
+
+// issuedCA matches the fingerprint of a CA that the controller has generated.
+var issuedCA = regexp.MustCompile(`(main-quorate-\w+-ca\s+)\([0-9a-f]{8}\)`)
 
 // caSecrets have the same certificate in every run, because its fingerprint is part of the template.
 func caSecrets(t *testing.T) (secrets []client.Object) {

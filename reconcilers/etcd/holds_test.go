@@ -36,9 +36,10 @@ func TestStepsAreHeldUnlessExempt(t *testing.T) {
 	for holder, want := range map[string][]string{
 		"nobody": nil,
 		"replace cluster": {"snapshot before change", "start downgrade", "scale in", "replace deleted volumes", "repair",
-			"replace small volumes", "a new step"},
-		"snapshot before change": {"start downgrade", "scale in", "replace deleted volumes", "repair", "replace small volumes", "a new step"},
-		"hold hibernation":       {"replace deleted volumes", "repair", "replace small volumes", "a new step"},
+			"replace small volumes", "replace large volumes", "a new step"},
+		"snapshot before change": {"start downgrade", "scale in", "replace deleted volumes", "repair", "replace small volumes",
+			"replace large volumes", "a new step"},
+		"hold hibernation": {"replace deleted volumes", "repair", "replace small volumes", "replace large volumes", "a new step"},
 	} {
 		if got := skippedDuring(t, holder); !slices.Equal(got, want) {
 			t.Errorf("a hold by %s skips %q, want %q", holder, got, want)

@@ -158,7 +158,8 @@ func (b *bucket) upload(w http.ResponseWriter, r *http.Request) {
 func (b *bucket) add(hours int, change func(*snapshot.Meta)) v1alpha1.SnapshotName {
 	at := destroyedAt.Add(-time.Duration(hours) * time.Hour)
 	m := snapshot.Meta{
-		Schema: 1, Name: snapshot.SnapshotName(at), Time: at, Namespace: "plant", Cluster: "main", EtcdUID: "first",
+		Protocols: &snapshot.Protocols{},
+		Schema:    1, Name: snapshot.SnapshotName(at), Time: at, Namespace: "plant", Cluster: "main", EtcdUID: "first",
 		Size: 1, PlainSize: 100 << 20, Sum: "sha256:0", PlainSum: "sha256:0", Revision: 10, ClusterVersion: "3.6.0",
 	}
 	if change != nil {

@@ -118,6 +118,7 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 		return nodes
 	}
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main", UID: "main", Generation: 1}, Spec: spec}
+	e.Status.PeerTLS = render.Names{Etcd: e}.PeerTLS() // The simulated members have TLS only if the spec names it.
 	put(l.apiStore, e)
 	l.names = render.Names{Etcd: e}
 	l.r = &Reconciler{

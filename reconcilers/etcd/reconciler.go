@@ -105,11 +105,13 @@ func (f *features) steps() []holdableStep {
 		step("add finalizer", f.addFinalizer),                             // No member may exist without it.
 		step("adopt orphans", f.adoption.AdoptOrphans),                    // They have the defaults of the earlier Etcd.
 		step("record defaults", f.upgrade.RecordDefaults),                 // Joining a source may change the default release.
+		step("record protocols", f.access.RecordProtocols),                // They decide which Secrets are needed.
 		step("write Secrets", f.access.WriteSecrets),                      // Every connection and every pod needs them.
 		step("verify options", f.rollout.VerifyOptions),                   // Every pod template depends on the result.
 		step("read CAs", f.observe.ReadTrustedCAs),                        // Every pod template includes them.
 		step("record source", f.membership.RecordSource),                  // A join changes what counts as a scale-out.
 		step("record scale operation", f.membership.RecordScaleOperation), // Admission must see it before anything is done.
+		step("record shrinking", f.storage.RecordShrinking),               // A PVC that is created afterwards has the new size.
 		step("adopt cluster", f.adoption.AdoptCluster),                    // The creation has to be recorded first.
 		step("check empty start", f.origin.CheckEmptyStart),               // An adopted cluster is not empty.
 
@@ -160,11 +162,13 @@ func (f *features) steps() []holdableStep {
 		step("repair rejoining", f.repair.RepairRejoining).despiteHold(),              // The operation that holds the changes waits for this member.
 		step("rolling update", f.rollout.RestartOutdatedPod).despiteHold(),            // A new template may be what heals.
 		step("replace small volumes", f.storage.ReplaceUnexpandable),                  // It waits for a rolling update.
+		step("replace large volumes", f.storage.ShrinkVolumes),                        // So does this one, which may bring a lower quota.
 		step("maintain", f.maintenance.CompactAndDefragment).despiteHold(),            // It runs only when nothing else does.
 		step("protect PVCs", f.storage.ProtectPVCs).despiteHold(),                     // Nothing later depends on the PVCs' versions.
 		step("release kept volumes", f.repair.ReleaseKeptVolumes).despiteHold(),       // It needs the result of the comparison.
 		step("prune ledger", f.membership.PruneLedger).despiteHold(),                  // It needs the volumes to be gone.
 		step("update source members", f.membership.UpdateSourceMembers).despiteHold(), // It needs a list that no removal has outdated.
+		step("add peer TLS", f.membership.AddPeerTLS).despiteHold(),                   // Each of its states waits for a rolling update.
 		step("sync peer URLs", f.membership.SyncPeerURLs).despiteHold(),               // It waits for a rolling update.
 	}
 }
@@ -248,6 +252,7 @@ func (f *features) statusSteps() cycle.Steps {
 		{"report overwrite", f.integrity.ReportOverwrite},             // Any other failure is more urgent.
 		{"report saved versions", f.snapshots.ReportSavedVersions},    // It ends with the acknowledgement.
 		{"report outdated data", f.origin.ReportOutdated},
+		{"report access", f.access.ReportAccess},
 		{"record overrides", f.overrides.Record}, // The next step exports their age.
 		{"update status", f.status.Update},
 		{"write status", f.out.WriteStatus},      // Events are sent only if this succeeds.

@@ -34,7 +34,8 @@ func (b *bucket) open() store.Store {
 func (b *bucket) take(hours int, etcd, uid string) snapshot.Meta {
 	at := destroyedAt.Add(-time.Duration(hours) * time.Hour)
 	m := snapshot.Meta{
-		Name: snapshot.SnapshotName(at), Time: at, Namespace: "plant", Cluster: etcd, EtcdUID: uid, EtcdClusterID: "c1",
+		Protocols: &snapshot.Protocols{},
+		Name:      snapshot.SnapshotName(at), Time: at, Namespace: "plant", Cluster: etcd, EtcdUID: uid, EtcdClusterID: "c1",
 		Revision: sample.Revision, OldestRevision: 1, Quorum: &snapshot.Quorum{Answered: true},
 	}
 	sample.Put(b.l.t, b.open(), b.key, m)

@@ -22,6 +22,7 @@ packages:
       - TestInstall
       - TestFirstEtcd
       - TestScaleUnderWrites
+      - TestShortestEtcdTellsStrangersNothing
       - TestSimultaneousDisruptions
       - TestTLS
       - TestANodeLosesPower
@@ -152,6 +153,7 @@ packages:
       - TestMigration
       - TestNamespaceIsRecreatedWithoutOwners
       - TestNewClusterNeverServesAnonymousClients
+      - TestOpenEtcdIsClosed
       - TestRemovalIsWithheldAndHealed
       - TestReplaceTheOnlyVolume
       - TestRestoreInPlace
@@ -169,6 +171,7 @@ packages:
     alone:
       TestActionsAgainstObstacles: 19
       TestCrashMatrix: 25
+      TestCrashMatrixOfPeerTLS: 8
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 10
       TestCrashMatrixOfUpgrades: 6
@@ -178,6 +181,7 @@ packages:
     parallel:
       TestActionsAgainstObstacles: 9
       TestCrashMatrix: 8
+      TestCrashMatrixOfPeerTLS: 6
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 6
       TestShortOutages: 5

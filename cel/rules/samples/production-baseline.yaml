@@ -13,9 +13,18 @@ spec:
   action: Warn
   live:
     backups: {resource: etcdbackups}
+  variables:
+  # A spec that names no TLS has it, unless the Etcd is open or is created with insecure.
+  - name: hasDefaultTLS
+    expression: |
+      oldSelf.?status.?peerTLS.hasValue() ? oldSelf.status.peerTLS in ['Switching', 'Enabled']
+      : !self.spec.?etcd.?insecure.orValue(false)
+  - name: hasClientTLS
+    expression: |
+      self.spec.?etcd.?clientTLS.hasValue() || (self.spec.?etcd.?tls.hasValue() ? self.spec.etcd.tls.?clients.orValue(true)
+        : !self.spec.?etcd.?peerTLS.hasValue() && variables.hasDefaultTLS)
   # An update that leaves the spec alone is allowed, so that an older Etcd can still be labelled and deleted.
   expression: |
     request.operation == 'UPDATE' && self.spec == oldSelf.spec
-    || (self.spec.?etcd.?tls.hasValue() || self.spec.?etcd.?clientTLS.hasValue())
-      && live.backups.exists(b, b.spec.etcdRef.name == self.metadata.name)
+    || variables.hasClientTLS && live.backups.exists(b, b.spec.etcdRef.name == self.metadata.name)
   message: A production Etcd needs TLS and a backup. Set spec.etcd.tls, and create an EtcdBackup for this Etcd.

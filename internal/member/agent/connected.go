@@ -23,7 +23,7 @@ const connectedWithin = cachedFor + 5*time.Second
 
 // readinessProbe does not record a missing connection, because the controller takes StatusReport.Unready for a failing read.
 func (a *Agent) readinessProbe() func(context.Context) error {
-	ready := a.obstacles.recording(a.Ready)
+	ready := a.onceAcceptingPeers(a.obstacles.recording(a.Ready))
 	if clusterDomain() == "" {
 		return ready
 	}

@@ -20,6 +20,7 @@ const (
 	ExitBeyondReplicas     = 15
 	ExitVolume             = 16
 	ExitOldEntries         = 17
+	ExitOtherProtocol      = 18
 	ExitWaited             = 20
 )
 
@@ -39,6 +40,7 @@ const (
 	CauseBeyondReplicas     Cause = "ErrBeyondReplicas"
 	CauseOldEntries         Cause = "ErrOldEntries"
 	CauseVolumeNotWritable  Cause = "ErrVolumeNotWritable"
+	CauseOtherProtocol      Cause = "ErrOtherProtocol"
 	CauseWaited             Cause = "ErrWaited"
 	CauseConfig             Cause = "ErrConfig"
 	CauseFailed             Cause = "ErrFailed"
@@ -58,6 +60,7 @@ var causes = []struct {
 	{rejoin.ErrBeyondReplicas, CauseBeyondReplicas, ExitBeyondReplicas},
 	{rejoin.ErrOldEntries, CauseOldEntries, ExitOldEntries},
 	{ErrVolume, CauseVolumeNotWritable, ExitVolume},
+	{ErrOtherProtocol, CauseOtherProtocol, ExitOtherProtocol},
 	{ErrWaited, CauseWaited, ExitWaited},
 	{ErrConfig, CauseConfig, ExitUsage},
 }

@@ -56,7 +56,10 @@ func loggedPeerURLs(last *raftpb.Snapshot, history rejoin.History) peerURLsByID 
 func (c *Config) checkForeign(ctx context.Context, resolver *net.Resolver, name string, self rejoin.ID, urls peerURLsByID) []ForeignMember {
 	var own []string
 	for ordinal := range 10 { // An ordinal has one digit.
-		own = append(own, named(c.PeerURLs, name[:strings.LastIndex(name, "-")+1]+strconv.Itoa(ordinal))...)
+		for _, u := range named(c.PeerURLs, name[:strings.LastIndex(name, "-")+1]+strconv.Itoa(ordinal)) {
+			_, address, _ := strings.Cut(u, "://") // The log may be from before TLS was added.
+			own = append(own, "http://"+address, "https://"+address)
+		}
 	}
 	var ids []uint64
 	for id, peerURLs := range urls {

@@ -59,7 +59,7 @@ func (a *Agent) started() (*Config, Identity, error) {
 	return c, id, err
 }
 
-// asStarted puts back where and how etcd was started to serve clients: what the configuration
+// asStarted puts back where and how etcd was started to listen: what the configuration
 // has of that by now is for the next pod. Without it a changed port, or TLS that is switched
 // on or off, would make every member unready at once.
 func (a *Agent) asStarted(c *Config, id *Identity) error {
@@ -86,7 +86,7 @@ func (a *Agent) asStarted(c *Config, id *Identity) error {
 		return nil
 	}
 	id.ClientURLs = strings.Split(started.Advertise, ",")
-	for _, option := range []string{"listen-client-urls", "client-transport-security"} {
+	for _, option := range []string{"listen-client-urls", "client-transport-security", "listen-peer-urls", "peer-transport-security"} {
 		delete(c.Etcd, option)
 		if value, ok := options[option]; ok {
 			c.Etcd[option] = value

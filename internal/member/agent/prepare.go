@@ -128,6 +128,9 @@ func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error)
 		}
 		return false, c.join(ctx, id, j.Facts.Live, a.ListTimeout)
 	case rejoin.Start:
+		if err := a.checkProtocols(ctx, c, id); err != nil {
+			return false, err
+		}
 		a.uncorrected = a.protectMembership(ctx, c.DataDir, j.Facts.Disk.MemberID)
 		return true, a.restart(c, id, j.By == rejoin.ByList)
 	case rejoin.StartAsFounder:

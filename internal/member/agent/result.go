@@ -23,6 +23,8 @@ type Result struct {
 	// LostMemberID is the listed member whose disk is lost. It is 0 for an initial member that
 	// noticed the loss without a member list.
 	LostMemberID rejoin.ID
+	// Protocols are those of the disk's members. They are set only with CauseOtherProtocol.
+	Protocols *Protocols
 }
 
 // judgedError is a failure that follows from a verdict.
@@ -67,6 +69,7 @@ func ParseResult(message string) Result {
 	r := Result{Text: strings.TrimSpace(message)}
 	name, _, _ := strings.Cut(r.Text, ":")
 	r.Cause = Cause(name)
+	r.Protocols = parseProtocols(r)
 	fields := fieldsPattern.FindStringSubmatch(r.Text)
 	if fields == nil {
 		return withFieldsFromText(r)

@@ -3,8 +3,11 @@ package agent
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -20,7 +23,9 @@ import (
 
 const (
 	// WaitingProbePath is for a readiness probe whose timeout is at least five seconds.
-	WaitingProbePath = "/readyz?wait=true"
+	WaitingProbePath = readyPath + "?wait=true"
+	readyPath        = "/readyz"
+	healthPath       = "/healthz"
 	holdProbeFor     = 4500 * time.Millisecond
 	// readyTimeout bounds the read behind a probe.
 	readyTimeout    = 2 * time.Second
@@ -54,8 +59,12 @@ func serve(ctx context.Context, address string, handler http.Handler, tasks ...f
 	if err != nil {
 		return err
 	}
+	if config := reportServerTLS(); config != nil {
+		listener, handler = tls.NewListener(listener, config), withoutStrangers(handler)
+	}
 	group, ctx := errgroup.WithContext(ctx)
-	server := &http.Server{Handler: handler, ReadHeaderTimeout: headerTimeout}
+	// Any pod could fill the log with failed handshakes.
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: headerTimeout, ErrorLog: log.New(io.Discard, "", 0)}
 	group.Go(func() error {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 			return err
@@ -76,8 +85,8 @@ func serve(ctx context.Context, address string, handler http.Handler, tasks ...f
 
 func (a *Agent) routes(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
-	mux.Handle("GET /readyz", readyHandler(ctx, a.readinessProbe()))
+	mux.HandleFunc("GET "+healthPath, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
+	mux.Handle("GET "+readyPath, readyHandler(ctx, a.readinessProbe()))
 	mux.Handle("GET "+statusPath, a.statusHandler(true))
 	mux.Handle("GET "+votersPath, &cachedAnswer{keep: diskFor, read: func() any { return a.reportVoters(ctx) }})
 	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})

@@ -65,6 +65,7 @@ var attentionConditions = map[string]string{
 	v1alpha1.ConditionMemberDisrupted:   "had a member disrupted",
 	v1alpha1.ConditionVotersAtRisk:      "may count the wrong voters",
 	v1alpha1.ConditionDataOutdated:      "has outdated data",
+	v1alpha1.ConditionOpen:              "is open to every pod",
 	v1alpha1.ConditionDrainsBlocked:     "blocks node drains",
 	v1alpha1.ConditionCARotationBlocked: "cannot rotate a CA",
 }

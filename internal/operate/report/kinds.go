@@ -51,6 +51,7 @@ func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 	if e.Annotations[v1alpha1.AnnotationAcceptMembers] != "" {
 		c.addAnnotation(e, v1alpha1.AnnotationAcceptMembers)
 	}
+	c.Connection = e.Status.Connection
 	c.space = Space{bytesOf(e.Status.Space.Size), bytesOf(e.Status.Space.InUse), bytesOf(e.Status.Space.Quota)}
 	c.deniedKinds = in.deniedKinds(&in.EtcdBackups, &in.EtcdOperations)
 	return c

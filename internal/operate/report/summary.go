@@ -30,6 +30,8 @@ type Summary struct {
 	BackupLate bool      `json:"backupLate,omitempty"`
 	// Overrides are the annotations that skip a check, on the cluster and on its objects.
 	Overrides []Override `json:"overrides,omitempty"`
+	// Connection says how a client connects to an Etcd.
+	Connection *v1alpha1.Connection `json:"connection,omitempty"`
 
 	State State     `json:"-"`
 	Since time.Time `json:"-"`

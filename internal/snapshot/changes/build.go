@@ -146,7 +146,7 @@ func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snaps
 	b := p.Base
 	return stored.Taking{Store: a.Store, Key: a.Key, Inspector: inspected(f.Inspection), Now: d.Now}.StoreFile(ctx, snapshot.Meta{
 		Name: snapshot.SnapshotName(at), Time: at, KeyFingerprint: a.Key.Fingerprint(), Quorate: d.Version,
-		Namespace: b.Namespace, Cluster: b.Cluster, TalosClusterID: b.TalosClusterID, Authorities: b.Authorities,
+		Namespace: b.Namespace, Cluster: b.Cluster, TalosClusterID: b.TalosClusterID, Authorities: b.Authorities, Protocols: b.Protocols,
 		EtcdUID: b.EtcdUID, EtcdClusterID: b.EtcdClusterID, DataDisputed: b.DataDisputed, Origin: b.Origin, Compressed: b.Compressed,
 		Derived: &snapshot.Derived{From: b.Name, Token: d.Token, Time: p.Time, UnknownLeases: f.UnknownLeases, UnknownLeaseTTL: f.UnknownLeaseTTL},
 	}, f.Path)

@@ -56,7 +56,7 @@ func plant(ctx context.Context, admin client.Client, i int) error {
 			ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: fmt.Sprintf("etcd-%d", i)},
 			Spec: v1alpha1.EtcdSpec{
 				Replicas: ptr.To(int32(0)), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))},
-				Etcd: &v1alpha1.EtcdConfig{Version: "3.7.3"},
+				Etcd: &v1alpha1.EtcdConfig{Version: "3.7.3", Insecure: true},
 			},
 		},
 	} {

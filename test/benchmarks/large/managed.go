@@ -110,7 +110,7 @@ func (m *managed) create(ctx context.Context, settings string) error {
 	err := m.nodes.Apply(ctx, fmt.Sprintf(`apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata: {name: %s}
-spec: {replicas: 3, storage: {size: 20Gi}, etcd: {version: %s, quota: 9Gi, %s}}`, m.Name, m.version, settings))
+spec: {replicas: 3, storage: {size: 20Gi}, etcd: {version: %s, quota: 9Gi, insecure: true, %s}}`, m.Name, m.version, settings))
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ const tenantEtcd = tenant + `---
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata: {namespace: %[1]s, name: main}
-spec: {replicas: 1, storage: {size: 1Gi}, etcd: {version: 3.7.3}}
+spec: {replicas: 1, storage: {size: 1Gi}, etcd: {version: 3.7.3, insecure: true}}
 ---
 apiVersion: quorate.dev/v1alpha1
 kind: EtcdBackup

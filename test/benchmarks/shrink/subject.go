@@ -21,7 +21,7 @@ metadata: {name: main, namespace: plant}
 spec:
   replicas: 5
   storage: {size: 1Gi}
-  etcd: {version: 3.7.3}
+  etcd: {version: 3.7.3, insecure: true}
 `
 
 // subject is the Etcd that is measured. Its controllers run in a replica that can be

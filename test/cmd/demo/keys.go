@@ -7,20 +7,30 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/test/harness/cluster"
 )
 
 // keys are what was written through the client Service and acknowledged.
-type keys struct{ acknowledged int }
+type keys struct {
+	acknowledged int
+	api          client.Reader
+}
 
 const (
-	service = "http://main.plant.svc:2379"
+	service = "https://main.plant.svc:2379"
 	prefix  = "/demo/"
 )
 
 var errLost = errors.New("acknowledged keys are missing")
 
-func connected(do func(*clientv3.Client) error) error {
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{service}, Logger: zap.NewNop()})
+func (k *keys) connected(ctx context.Context, do func(*clientv3.Client) error) error {
+	config, err := cluster.ClientTLS(ctx, k.api, client.ObjectKey{Namespace: "plant", Name: "main"})
+	if err != nil {
+		return err
+	}
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{service}, TLS: config, Logger: zap.NewNop()})
 	if err != nil {
 		return fmt.Errorf("connect to etcd: %w", err)
 	}
@@ -28,7 +38,7 @@ func connected(do func(*clientv3.Client) error) error {
 }
 
 func (k *keys) write(ctx context.Context, n int) error {
-	return connected(func(c *clientv3.Client) error {
+	return k.connected(ctx, func(c *clientv3.Client) error {
 		for range n {
 			if _, err := c.Put(ctx, fmt.Sprintf("%s%05d", prefix, k.acknowledged), "there"); err != nil {
 				return fmt.Errorf("write: %w", err)
@@ -40,7 +50,7 @@ func (k *keys) write(ctx context.Context, n int) error {
 }
 
 func (k *keys) check(ctx context.Context) error {
-	return connected(func(c *clientv3.Client) error {
+	return k.connected(ctx, func(c *clientv3.Client) error {
 		r, err := c.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
 		if err != nil {
 			return fmt.Errorf("read: %w", err)

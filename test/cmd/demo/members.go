@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/reconcilers/etcd"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/fakenode/wrap"
 	"github.com/quorate/quorate/test/harness/world"
@@ -44,7 +46,19 @@ const (
 // playMembers clears the first act's objects away, starts the controllers and plays.
 func playMembers(ctx context.Context, w *world.World, tellers []*script.Transcript) (script.Result, error) {
 	net.DefaultResolver = wrap.Resolver(w.Nodes.DNS()) // members have no other names
-	m := &members{world: w, client: w.Client(), tellers: tellers, told: map[string]bool{}, keys: &keys{}}
+	admin, err := w.Access(world.Admin)
+	if err != nil {
+		return script.Result{}, err
+	}
+	scheme, err := etcd.Scheme()
+	if err != nil {
+		return script.Result{}, err
+	}
+	api, err := client.New(admin.Config, client.Options{Scheme: scheme})
+	if err != nil {
+		return script.Result{}, err
+	}
+	m := &members{world: w, client: w.Client(), tellers: tellers, told: map[string]bool{}, keys: &keys{api: api}}
 	if err := m.prepare(ctx); err != nil {
 		return m.result, err
 	}

@@ -29,8 +29,14 @@ type example struct{ comment, command, output string }
 var examples = []example{
 	{"Create an etcd cluster of three members.", "kubectl apply -f manifests/samples/etcd.yaml", "orders created"},
 	{"Wait until it is ready.", "kubectl wait etcd/orders --for=condition=Ready --timeout=3m", "condition met"},
-	{"Write a key.", "etcdctl --endpoints=http://orders.default.svc:2379 put greeting hello", "OK"},
-	{"Read the key.", "etcdctl --endpoints=http://orders.default.svc:2379 get greeting", "hello"},
+	{
+		"Save the certificates for clients.",
+		`for file in ca.crt tls.crt tls.key; do kubectl --kubeconfig "$ADMIN" get secret orders-client-tls ` +
+			`-o go-template="{{index .data \"$file\" | base64decode}}" >"$CERTS/$file"; done; ls "$CERTS"`,
+		"tls.key",
+	},
+	{"Write a key.", "etcdctl --endpoints=https://orders.default.svc:2379 put greeting hello", "OK"},
+	{"Read the key.", "etcdctl --endpoints=https://orders.default.svc:2379 get greeting", "hello"},
 	{
 		"Try to shrink the volumes. Quorate refuses.",
 		`kubectl patch etcd/orders --type=merge -p '{"spec":{"storage":{"size":"1Gi"}}}'`, "(storage-not-smaller)",
@@ -76,13 +82,19 @@ func up(ctx context.Context, use func(exports string, w *world.World)) (err erro
 	if err != nil {
 		return err
 	}
+	certificates, err := os.MkdirTemp(w.Dir, "certificates")
+	if err != nil {
+		return err
+	}
 	use(fmt.Sprintf(`export PATH=%s:"$PATH"
 export KUBECONFIG=%s # can edit Quorate's resources
 export ADMIN=%s # cluster admin: kubectl --kubeconfig "$ADMIN" get pods
 export %s=%s # lets etcdctl and quorate resolve the names of Services
+export CERTS=%s
+export ETCDCTL_CACERT="$CERTS/ca.crt" ETCDCTL_CERT="$CERTS/tls.crt" ETCDCTL_KEY="$CERTS/tls.key"
 `,
 		quote(strings.Join([]string{w.Assets(), filepath.Dir(w.Binary), etcdctl}, ":")),
-		quote(user.Kubeconfig), quote(admin.Kubeconfig), wrap.DNSVariable, w.Nodes.DNS()), w)
+		quote(user.Kubeconfig), quote(admin.Kubeconfig), wrap.DNSVariable, w.Nodes.DNS(), quote(certificates)), w)
 	return nil
 }
 

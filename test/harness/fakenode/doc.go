@@ -8,8 +8,8 @@
 // for programs that are built with package wrap (see Wrapped), and for no others.
 //
 // Connections come from 127.0.0.1, whichever pod makes them. An etcd that checks where
-// its peers come from accepts those whose certificate has localhost or 127.0.0.1
-// among its names.
+// its peers come from accepts those whose certificate has localhost, 127.0.0.1 or
+// the name of its peer Service among its names.
 //
 // With Options.Kubelet it is the kubelet of one node and nothing else, which can be
 // restarted alone: package faketalos has one on each machine.

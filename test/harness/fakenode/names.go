@@ -24,6 +24,10 @@ func (k *Kubelets) resolve(name string) ([]net.IP, bool) {
 		return []net.IP{net.ParseIP(k.proxy.address(found))}, host == ""
 	}
 	out := headless(k.world().slicesOf(namespace, service), host)
+	if host == "" && len(out) > 0 && strings.HasSuffix(service, "-peer") {
+		// etcd accepts a peer whose source address is one of its Service's, and all connections come from this one.
+		out = append(out, net.IPv4(127, 0, 0, 1))
+	}
 	return out, len(out) > 0
 }
 

@@ -34,7 +34,7 @@ import (
 type Etcd struct {
 	Cluster         *Cluster
 	Namespace, Name string
-	TLS             *tls.Config // nil for plain HTTP
+	TLS             *tls.Config // nil for the certificates that the status names, if any
 	// User logs in with Password, if that is set. Empty means root.
 	User, Password string
 	// Reload, if it is set, gives a Writer the current credentials after a failure, and for its Check.
@@ -118,6 +118,12 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 		ctx, cancel := context.WithTimeout(ctx, putTimeout)
 		defer cancel()
 		return e.Cluster.Dial(ctx, net.JoinHostPort(service.Spec.ClusterIP, port))
+	}
+	if e.TLS == nil {
+		var err error
+		if e.TLS, err = cluster.ClientTLS(ctx, e.Cluster.Client, client.ObjectKeyFromObject(service)); err != nil {
+			return nil, err
+		}
 	}
 	user := ""
 	if e.Password != "" {

@@ -68,12 +68,7 @@ func TestSamples(t *testing.T) {
 		must(t, err)
 		// A restore takes the verb override, which administrators have.
 		r := tryKubectl(t, world.Admin, ns, string(manifest), "apply", "-f", "-")
-		// The first sample is for production. The other Etcds are minimal, and are warned that they have no TLS.
-		unexpected := strings.Count(r.Stderr, "Warning")
-		if name != order[0] {
-			unexpected -= strings.Count(r.Stderr, "(no-tls)")
-		}
-		if r.Code != 0 || unexpected > 0 {
+		if r.Code != 0 || strings.Contains(r.Stderr, "Warning") {
 			t.Errorf("%s: exit code %d: %s", name, r.Code, r.Stderr)
 		}
 	}

@@ -38,7 +38,7 @@ func plant(ctx context.Context, changes ...func(*v1alpha1.EtcdSpec)) error {
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
 		Spec: v1alpha1.EtcdSpec{
 			Replicas: ptr.To(int32(home)), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))},
-			Etcd: &v1alpha1.EtcdConfig{Version: version},
+			Etcd: &v1alpha1.EtcdConfig{Version: version, Insecure: true},
 		},
 	}
 	for _, change := range changes {

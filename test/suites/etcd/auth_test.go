@@ -32,10 +32,11 @@ import (
 
 const rootAuth = "auth: {rootPasswordSecretRef: {name: root}}"
 
-// withEtcd adds fields to spec.etcd.
+// withEtcd adds fields to spec.etcd. Without tls among them, clients log in over plain HTTP.
 func (p *plant) withEtcd(fields string) func(*v1alpha1.Etcd) {
 	return func(e *v1alpha1.Etcd) {
 		must(p.t, yaml.Unmarshal([]byte("{"+fields+"}"), e.Spec.Etcd))
+		e.Spec.Etcd.Insecure = e.Spec.Etcd.Insecure || e.Spec.Etcd.TLS == nil
 		e.Spec.Pod = &v1alpha1.PodSettings{TerminationGracePeriodSeconds: new(int64(3))}
 	}
 }
@@ -309,7 +310,7 @@ func TestTokenKeyIsReplacedWithoutAPassword(t *testing.T) {
 
 func TestNewTokenKeyRemovesAnIntrudersPassword(t *testing.T) {
 	t.Parallel()
-	p := newSecured(t, 1, "tls: {peers: false}, auth: {}")
+	p := newSecured(t, 1, "tls: {}, auth: {}")
 	_, err := p.as(loginOf(t, p.readSecret("main-quorate-root"))).UserChangePassword(t.Context(), "root", "intruder")
 	must(t, err)
 	intruder := login{loginOf(t, p.readSecret("main-client-tls")).tls, "root", "intruder"}
@@ -379,7 +380,7 @@ func TestRootThatWasCreatedWithoutAPassword(t *testing.T) {
 	})
 	t.Run("is reported, and does not keep authentication on", func(t *testing.T) {
 		t.Parallel()
-		p := newSecured(t, 1, "tls: {peers: false}")
+		p := newSecured(t, 1, "tls: {}")
 		p.tls = loginOf(t, p.readSecret("main-quorate-root")).tls
 		_, err := addRoot(p).AuthEnable(t.Context())
 		must(t, err)

@@ -83,7 +83,7 @@ func TestUnknownServerSecret(t *testing.T) {
 // removes nobody, and goes on when the names are right again.
 func TestAnotherClusterAnswers(t *testing.T) {
 	t.Parallel()
-	p, other := newPlant(t, 2), newPlant(t, 1)
+	p, other := newPlant(t, 2, open), newPlant(t, 1, open) // With TLS, the handshake would fail first.
 	p.put("ours")
 	other.put("theirs")
 	undivert := p.divert(other)
@@ -94,7 +94,7 @@ func TestAnotherClusterAnswers(t *testing.T) {
 	p.blockedBy(v1alpha1.ErrOtherCluster, "A different etcd cluster responds", string(other.get().Status.ClusterID))
 	p.notReady(v1alpha1.ReasonBlocked, "A different etcd cluster responds")
 	p.told("Blocked: ERR_OTHER_CLUSTER: ")
-	if v, err := viewAt(t.Context(), nil, p.member(0)); err != nil || len(v.Members) != 2 {
+	if v, err := viewAt(t.Context(), p.credentials(), p.member(0)); err != nil || len(v.Members) != 2 {
 		t.Errorf("%v (%v), want both members", v, err)
 	}
 	other.lists("main-0")

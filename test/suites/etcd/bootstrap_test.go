@@ -17,7 +17,7 @@ import (
 //
 func TestMigration(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 3)
+	source := newPlant(t, 3, open)
 	source.put("before")
 	moved := join(t, source, "moved", 3, sourced(source, 0, 1, 2))
 	moved.lists("main-0", "main-1", "main-2", "moved-0", "moved-1", "moved-2")

@@ -96,7 +96,7 @@ var breakages = []breakage{
 	}, words: []string{`"late" not found`, "spec.storage.class, which is late"}},
 
 	{name: "the source's peer URL cannot be reached", cause: func(p *plant) func() {
-		source := newPlant(p.t, 1)
+		source := newPlant(p.t, 1, open)
 		source.change(`{"paused":true}`)
 		advertise := func(url string) {
 			source.answered(func(ctx context.Context) error {

@@ -39,7 +39,7 @@ func (v *vault) records(revision int64, snapshots int) v1alpha1.TalosEtcdBackupS
 
 func TestRecordingOutlastsNewCredentials(t *testing.T) {
 	t.Parallel()
-	p := newSecured(t, 1, "tls: {peers: false}, auth: {rootPasswordSecretRef: {name: root}}")
+	p := newSecured(t, 1, "tls: {}, auth: {rootPasswordSecretRef: {name: root}}")
 	v := p.backUp(continuously)
 	first := v.records(1, 1).Continuous.Ranges[0].FromRevision
 	recordsOn := func(password string) {
@@ -71,7 +71,7 @@ func TestRecordingOutlastsNewCredentials(t *testing.T) {
 }
 
 func TestContinuousBackup(t *testing.T) {
-	p := newSecured(t, 1, "tls: {peers: false}, auth: {users: ["+shopUser+"]}")
+	p := newSecured(t, 1, "tls: {}, auth: {users: ["+shopUser+"]}")
 	etcd := p.as(loginOf(t, p.readSecret("main-quorate-root")))
 	put := func() int64 {
 		t.Helper()

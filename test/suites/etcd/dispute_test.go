@@ -45,7 +45,7 @@ func TestAlteredValueInAnIdleCompactedCluster(t *testing.T) {
 			t.Parallel()
 			p := newPlant(t, 3, ofRelease(release))
 			p.put("before")
-			c, err := etcd.New(t.Context(), etcd.Options{Endpoints: []string{p.member(0)}})
+			c, err := etcd.New(t.Context(), etcd.Options{Endpoints: []string{p.member(0)}, TLS: p.credentials()})
 			must(t, err)
 			defer func() { must(t, c.Close()) }()
 			revision, err := c.Revision(t.Context())

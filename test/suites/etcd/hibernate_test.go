@@ -116,7 +116,7 @@ func (p *plant) disks(ordinals int) (out []string) {
 func (p *plant) members(ctx context.Context) ([]guard.Member, error) {
 	var errs error
 	for _, urls := range [][]string{{p.service()}, {p.member(0), p.member(1), p.member(2)}} {
-		v, err := viewAt(ctx, p.tls, urls...)
+		v, err := viewAt(ctx, p.credentials(), urls...)
 		if err == nil {
 			return v.Members, nil
 		}

@@ -28,7 +28,7 @@ func (p *plant) copyTo(other *plant, name string) *corev1.Secret {
 
 func TestCopiedSecretsAreNotTrusted(t *testing.T) {
 	t.Parallel()
-	const fields = "tls: {peers: false}, " + rootAuth
+	const fields = "tls: {}, " + rootAuth
 	shop := newSecured(t, 1, fields)
 	for _, name := range []string{"main-client-tls", "main-quorate-client-ca", "main-quorate-root", "main-quorate-token-key"} {
 		t.Run(name, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestCopiedSecretsAreNotTrusted(t *testing.T) {
 
 func TestServerCertificateHasIPAddresses(t *testing.T) {
 	t.Parallel()
-	p := newSecured(t, 1, "tls: {peers: false, dnsNames: [192.0.2.10, etcd.example.com], ipAddresses: ['2001:db8::1']}")
+	p := newSecured(t, 1, "tls: {dnsNames: [192.0.2.10, etcd.example.com], ipAddresses: ['2001:db8::1']}")
 	p.tls = loginOf(t, p.readSecret("main-client-tls")).tls
 	for _, host := range []string{"192.0.2.10", "etcd.example.com", "2001:db8::1"} {
 		if err := p.served().VerifyHostname(host); err != nil {
@@ -77,7 +77,7 @@ func (p *plant) authorityIn(name string) *authority {
 // The move of the peers' certificate needs real DNS, so the suite realnodes tests it.
 func TestMoveToOwnCertificates(t *testing.T) {
 	t.Parallel()
-	p := newSecured(t, 3, "tls: {peers: false}, auth: {rootPasswordSecretRef: {name: root}, users: ["+shopUser+"]}")
+	p := newSecured(t, 3, "insecure: true, tls: {peers: false}, auth: {rootPasswordSecretRef: {name: root}, users: ["+shopUser+"]}")
 	before := p.readyPods()
 	p.renew(newAuthority(t))
 	p.change(`{"etcd":{"tls":null,"clientTLS":{"serverSecretRef":{"name":"server"},"clientSecretRef":{"name":"client"}}}}`)

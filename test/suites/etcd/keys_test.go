@@ -101,7 +101,7 @@ func (k keyspace) ends(op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPhase
 
 func TestRestoreKeys(t *testing.T) {
 	t.Parallel()
-	p := newSecured(t, 3, "tls: {peers: false}, auth: {}")
+	p := newSecured(t, 3, "tls: {}, auth: {}")
 	k := keyspace{p, p.as(loginOf(t, p.readSecret("main-quorate-root")))}
 	k.fill(250, 10, 100)
 	k.do(clientv3.OpPut(orderKey(7), strings.Repeat("x", 1500<<10)), clientv3.OpPut(orderKey(8), ""), clientv3.OpPut("/orders0", "beside the prefix"))

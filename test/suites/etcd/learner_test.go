@@ -20,7 +20,7 @@ import (
 // at a time: it is removed, the next one joins, and it joins again when it has a node.
 func TestLostLearnerMakesWay(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 3)
+	p := newPlant(t, 3, open)
 	p.put("three")
 	housed := p.unschedulable(3)
 	fifth := types.NamespacedName{Namespace: p.ns, Name: p.pod(4)}
@@ -67,7 +67,7 @@ func (p *plant) peerURL(ordinal int) string {
 // the status has the quota's words.
 func TestLearnerWithoutPodMakesWay(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 3)
+	p := newPlant(t, 3, open)
 	p.put("three")
 	quota := p.quota(3)
 	p.scale(5)

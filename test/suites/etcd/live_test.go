@@ -15,8 +15,18 @@ import (
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
-func (p *plant) scheme() string {
+// credentials returns p.tls, or else the certificates that the Etcd's status names. It is nil for plain HTTP.
+func (p *plant) credentials() *tls.Config {
 	if p.tls != nil {
+		return p.tls
+	}
+	config, err := cluster.ClientTLS(context.WithoutCancel(p.t.Context()), admin, p.key())
+	must(p.t, err)
+	return config
+}
+
+func (p *plant) scheme() string {
+	if p.credentials() != nil {
 		return "https"
 	}
 	return "http"
@@ -41,7 +51,7 @@ func (p *plant) client(urls ...string) *clientv3.Client {
 	if len(urls) == 0 {
 		urls = []string{p.service()}
 	}
-	c, err := clientv3.New(clientv3.Config{Endpoints: urls, TLS: p.tls, Logger: zap.NewNop(), DialTimeout: 5 * time.Second})
+	c, err := clientv3.New(clientv3.Config{Endpoints: urls, TLS: p.credentials(), Logger: zap.NewNop(), DialTimeout: 5 * time.Second})
 	must(p.t, err)
 	p.t.Cleanup(func() { _ = c.Close() }) // nothing is written by closing it
 	return c
@@ -52,7 +62,7 @@ func (p *plant) client(urls ...string) *clientv3.Client {
 func (p *plant) view() (v *etcd.View) {
 	p.t.Helper()
 	must(p.t, cluster.Until(p.t.Context(), "the member list", func(ctx context.Context) (err error) {
-		v, err = viewAt(ctx, p.tls, p.service())
+		v, err = viewAt(ctx, p.credentials(), p.service())
 		return err
 	}))
 	return v

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -10,12 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -84,7 +84,7 @@ func (l *life) begin() {
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: l.ns, Name: l.name}}
 	if l.rand.IntN(8) == 0 {
 		release := edits.Releases[l.rand.IntN(len(edits.Releases))]
-		source := newPlant(l.t, 1, func(e *v1alpha1.Etcd) { e.Spec.Etcd.Version = release })
+		source := newPlant(l.t, 1, open, func(e *v1alpha1.Etcd) { e.Spec.Etcd.Version = release })
 		source.allowJoinFrom(l.ns)
 		l.source = &v1alpha1.BootstrapWithExistingCluster{Members: source.listedAs(0), ClientEndpoints: []v1alpha1.URL{v1alpha1.URL(source.service())}}
 		l.name, e.Name = "moved", "moved"
@@ -95,6 +95,8 @@ func (l *life) begin() {
 		s.Replicas, s.Storage.Size = ptr.To([]int32{1, 1, 3, 3, 5}[l.rand.IntN(5)]), ptr.To(resource.MustParse("1Gi"))
 	}}
 	edits.Apply(&e.Spec, []edits.Edit{plain})
+	e.Spec.Etcd = cmp.Or(e.Spec.Etcd, &v1alpha1.EtcdConfig{})
+	open(e)
 	first := e.DeepCopy()
 	names := edits.Apply(&first.Spec, edits.Some(l.rand, nil))
 	err := admin.Create(l.t.Context(), first)

@@ -3,6 +3,7 @@
 package etcd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -139,6 +140,8 @@ func (s mortalStatus) Patch(ctx context.Context, o client.Object, p client.Patch
 	case *v1alpha1.Etcd:
 		if r := o.Status.Recovery; r != nil {
 			what = "record " + string(r.Step)
+		} else if patch, _ := p.Data(o); bytes.Contains(patch, []byte(`"peerTLS"`)) {
+			what = "record " + string(o.Status.PeerTLS)
 		} else if repair := o.Status.Repair; len(repair.History) > 0 && time.Since(repair.History[len(repair.History)-1].At.Time) < 2*time.Second {
 			what = "record a repair"
 		} else if len(repair.CorruptMembers) > 0 {

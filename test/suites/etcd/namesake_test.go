@@ -18,7 +18,7 @@ import (
 //
 func TestSourceOfOurName(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 2)
+	source := newPlant(t, 2, open)
 	source.put("before")
 	moved := joinNamesake(t, source, 2)
 	theirs := source.idsIn(source.ns)

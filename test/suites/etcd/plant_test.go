@@ -41,7 +41,7 @@ type plant struct {
 	t    *testing.T
 	ns   string
 	name string
-	// tls is a person's way in; nil for plain HTTP.
+	// tls is a person's way in. If it is nil, the Etcd's status decides.
 	tls *tls.Config
 	// written are the prefixes of acknowledged keys.
 	written []string
@@ -59,6 +59,9 @@ func newPlant(t *testing.T, replicas int, change ...func(*v1alpha1.Etcd)) *plant
 	p.settled(replicas)
 	return p
 }
+
+// open creates an Etcd without TLS.
+func open(e *v1alpha1.Etcd) { e.Spec.Etcd.Insecure = true }
 
 func newNamespace(t *testing.T) string {
 	t.Helper()

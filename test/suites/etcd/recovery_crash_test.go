@@ -170,7 +170,8 @@ func (p *plant) watchLineage(old v1alpha1.HexID) (stop func()) {
 		seen, every := []string{string(old)}, time.Tick(200*time.Millisecond)
 		for i := 0; ctx.Err() == nil; i++ {
 			<-every
-			if s, err := etcd.MemberStatus(ctx, etcd.Options{Endpoints: []string{p.member(i % 3)}, CallTimeout: time.Second}); err == nil {
+			options := etcd.Options{Endpoints: []string{p.member(i % 3)}, TLS: p.credentials(), CallTimeout: time.Second}
+			if s, err := etcd.MemberStatus(ctx, options); err == nil {
 				seen = slices.Compact(append(seen, rejoin.ID(s.Header.ClusterId).String()))
 			}
 		}

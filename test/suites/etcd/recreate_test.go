@@ -141,7 +141,7 @@ func TestRestoreOfASnapshotWithAuthentication(t *testing.T) {
 	p.quorate(restore, 0)
 
 	p.answered(func(ctx context.Context) error { _, err := p.client().AuthDisable(ctx); return err })
-	p.change(`{"etcd":{"clientTLS":null}}`)
+	p.change(`{"etcd":{"clientTLS":null,"insecure":true}}`)
 	p.tls = nil
 	old := p.oneLineage(1)
 	p.quorate(restore, 1, "the snapshot has authentication enabled")

@@ -66,7 +66,7 @@ func forbidden(t *testing.T, err error, rule string) {
 //
 func TestSourceRemovalIsWithheld(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 2)
+	source := newPlant(t, 2, open)
 	source.put("before")
 	moved := join(t, source, "moved", 1, sourced(source, 0, 1))
 	up := source.down(1)
@@ -89,7 +89,7 @@ func TestSourceRemovalIsWithheld(t *testing.T) {
 //
 func TestUnrecordedSourceMembersStay(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 3)
+	source := newPlant(t, 3, open)
 	source.put("before")
 	moved := join(t, source, "moved", 1, sourced(source, 0))
 	if got := recorded(moved.get()); !slices.Equal(got, []string{"main-0"}) {
@@ -120,7 +120,7 @@ func TestUnrecordedSourceMembersStay(t *testing.T) {
 //
 func TestBothAreScaledAtOnce(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 3)
+	source := newPlant(t, 3, open)
 	source.put("before")
 	moved := join(t, source, "moved", 1, sourced(source, 0, 1, 2))
 	source.untilShared()
@@ -147,7 +147,7 @@ func TestBothAreScaledAtOnce(t *testing.T) {
 // goes on with all that was written.
 func TestJoinedEtcdIsDeleted(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 1)
+	source := newPlant(t, 1, open)
 	source.put("before")
 	moved := join(t, source, "moved", 2, sourced(source, 0))
 	moved.put("joined")
@@ -175,7 +175,7 @@ func (p *plant) absent(ctx context.Context) error {
 func TestDeletionOfTheDead(t *testing.T) {
 	t.Parallel()
 	quick := func(e *v1alpha1.Etcd) { e.Spec.ProgressDeadlineSeconds = ptr.To[int32](30) }
-	source := newPlant(t, 1, quick)
+	source := newPlant(t, 1, open, quick)
 	moved := join(t, source, "moved", 1, sourced(source, 0), quick)
 	source.down(0)
 	moved.down(0)
@@ -187,7 +187,7 @@ func TestDeletionOfTheDead(t *testing.T) {
 	}
 	moved.told("MembersAbandoned: The shared cluster has not responded for 30s")
 
-	alone := newPlant(t, 1)
+	alone := newPlant(t, 1, open)
 	alone.down(0)
 	before = metav1.Now()
 	must(t, deleteAnyway(t.Context(), alone.get()))
@@ -201,7 +201,7 @@ func TestDeletionOfTheDead(t *testing.T) {
 // Without a quorum, only the agents can tell which members of the other side still run.
 func TestOtherSideIsNotGivenUpWhileAMemberAnswers(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 3)
+	source := newPlant(t, 3, open)
 	moved := join(t, source, "moved", 1, sourced(source, 0, 1, 2))
 	source.down(1)
 	source.down(2)

@@ -18,7 +18,7 @@ func TestSourceIsUnreachable(t *testing.T) {
 	moved := &plant{t: t, ns: newNamespace(t), name: "moved"}
 	moved.create(1, naming(source, 0))
 	moved.awaits(source)
-	source.create(1)
+	source.create(1, open)
 	source.allowJoinFrom(moved.ns)
 	source.shares(1) // moved may be in its list before all is well
 	source.put("source")
@@ -30,7 +30,7 @@ func TestSourceIsUnreachable(t *testing.T) {
 // are right again.
 func TestSourceBecomesAnotherCluster(t *testing.T) {
 	t.Parallel()
-	source, other := newPlant(t, 1), newPlant(t, 1)
+	source, other := newPlant(t, 1, open), newPlant(t, 1, open)
 	source.put("source")
 	other.put("theirs")
 	ours, theirs := source.get().Status.ClusterID, other.get().Status.ClusterID
@@ -62,7 +62,7 @@ func TestSourceBecomesAnotherCluster(t *testing.T) {
 // answer, no member is started, and the Etcd joins when there are some.
 func TestSourceServiceWithoutEndpoints(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 1)
+	source := newPlant(t, 1, open)
 	source.put("source")
 	resume := source.unready()
 	moved := &plant{t: t, ns: newNamespace(t), name: "moved"}
@@ -76,7 +76,7 @@ func TestSourceServiceWithoutEndpoints(t *testing.T) {
 // the scale-in goes on.
 func TestServiceWithoutEndpoints(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 3)
+	p := newPlant(t, 3, open)
 	p.put("three")
 	resume := p.unready()
 	p.scale(1)

@@ -95,7 +95,7 @@ func TestEveryMinorTakesItsSettings(t *testing.T) {
 	t.Parallel()
 	for _, release := range append([]string{version}, older...) {
 		t.Run(release, func(t *testing.T) {
-			p := newPlant(t, 1, ofRelease(release), withSmallQuota, func(e *v1alpha1.Etcd) {
+			p := newPlant(t, 1, open, ofRelease(release), withSmallQuota, func(e *v1alpha1.Etcd) {
 				e.Spec.Etcd.AutoCompaction = &v1alpha1.AutoCompaction{Mode: v1alpha1.CompactionPeriodic, Retention: "1s"}
 			})
 			p.put("history")

@@ -15,7 +15,7 @@ import (
 
 func TestJoinWaitsForConsent(t *testing.T) {
 	t.Parallel()
-	source := newPlant(t, 1)
+	source := newPlant(t, 1, open)
 	moved := &plant{t: t, ns: newNamespace(t), name: "moved"}
 	moved.create(1, naming(source, 0))
 	moved.until("a refusal", func(e *v1alpha1.Etcd) error {
@@ -34,7 +34,7 @@ func TestJoinWaitsForConsent(t *testing.T) {
 // No test network enforces NetworkPolicies, so this checks only the object.
 func TestNetworkPolicyFollowsTheSpec(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 1)
+	p := newPlant(t, 1, open)
 	key, policy := client.ObjectKey{Namespace: p.ns, Name: p.name + "-members"}, &networkingv1.NetworkPolicy{}
 	p.change(`{"networkPolicy":{"clients":[{"podLabels":{"app":"checkout"}},{"namespace":"reports"}]}}`)
 	p.until("the NetworkPolicy", func(*v1alpha1.Etcd) error { return admin.Get(t.Context(), key, policy) })

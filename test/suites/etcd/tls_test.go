@@ -74,11 +74,16 @@ func (a *authority) pair(p *plant) map[string][]byte {
 
 func (a *authority) pairFor(names ...string) map[string][]byte {
 	a.t.Helper()
+	return a.pairAt(net.IPv4(127, 0, 0, 1), names...)
+}
+
+func (a *authority) pairAt(address net.IP, names ...string) map[string][]byte {
+	a.t.Helper()
 	cert, key := a.issue(&x509.Certificate{
 		Subject: pkix.Name{CommonName: "member"}, NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		DNSNames:    names,
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		IPAddresses: []net.IP{address},
 	})
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	must(a.t, err)
@@ -172,7 +177,7 @@ func TestClientTLSIsSwitched(t *testing.T) {
 	for _, size := range []int{1} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			t.Parallel()
-			p := newPlant(t, size)
+			p := newPlant(t, size, open)
 			ca := newAuthority(t)
 			p.renew(ca)
 			for _, next := range []*tls.Config{ca.client(p), nil} {

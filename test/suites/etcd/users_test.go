@@ -30,7 +30,7 @@ func TestUsers(t *testing.T) {
 	for _, release := range []string{"3.5.35", "3.6.16", version} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			p := newSecured(t, 1, "version: "+release+", tls: {peers: false}, auth: {users: ["+shopUser+","+reportUser+","+keptUser+"]}")
+			p := newSecured(t, 1, "version: "+release+", tls: {}, auth: {users: ["+shopUser+","+reportUser+","+keptUser+"]}")
 			shop, report, kept, nobody := p.user("shop"), p.user("report"), p.user("kept"), loginOf(t, p.readSecret("main-client-tls"))
 			etcd := p.as(loginOf(t, p.readSecret("main-quorate-root")))
 			_, added := etcd.UserAdd(t.Context(), "tenant", "x")

@@ -31,8 +31,8 @@ func (h *history) declaredPrefix() string {
 
 // applyEtcd takes further fields of spec.etcd, each after a comma.
 func (h *history) applyEtcd(name string, replicas int, fields string) {
-	if h.security != plain {
-		fields += ", tls: {}"
+	if h.security == plain {
+		fields += ", insecure: true"
 	}
 	if h.security == declared {
 		h.applySecret("root", "etcd-root-password: "+h.rootPassword())

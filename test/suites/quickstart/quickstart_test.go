@@ -85,14 +85,20 @@ func quickStart(t *testing.T, rewrite func(node *realnode.Cluster, command strin
 func followPage(t *testing.T, node *realnode.Cluster, path string, execute func(command string) (printed string)) {
 	page, err := manual.Read(node.Root(), path)
 	must(t, err)
-	var command, printed string
+	var command, printed, functions string
 	compared := 0
 	for _, block := range page.Blocks {
 		switch block.Language {
 		case "sh":
 			command, printed = block.Text, ""
 			for _, line := range commands(block.Text) {
-				printed += execute(line)
+				if strings.Contains(line, "() {") {
+					functions += line + "\n"
+				} else if name, _, _ := strings.Cut(line, " "); strings.Contains(functions, name+"() {") {
+					printed += execute(functions + line) // Each command has a shell of its own.
+				} else {
+					printed += execute(line)
+				}
 			}
 		case "text":
 			compared++
@@ -120,7 +126,7 @@ func commands(block string) []string {
 	if strings.Contains(block, "<<EOF") {
 		return []string{block}
 	}
-	return strings.Split(strings.TrimSpace(block), "\n")
+	return strings.Split(strings.ReplaceAll(strings.TrimSpace(block), "\\\n", ""), "\n")
 }
 
 // run returns what a command prints. The command must fail if, and only if, wantRefusal is set.

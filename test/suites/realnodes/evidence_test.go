@@ -29,7 +29,7 @@ func TestCopyOfWrongDataDoesNotOutvote(t *testing.T) {
 		kubectlLater(t, "delete", "etcd/ledger")
 		kubectlLater(t, "delete", "--ignore-not-found", "--wait=false", "pod/old-data", "pvc/old-data", "pvc/data-ledger-0", "pvc/data-ledger-1", "pvc/data-ledger-2")
 	})
-	kubectlInput(t, manifest(t, e.Name, 3), "apply", "-f", "-")
+	kubectlInput(t, manifest(t, e.Name, 3, insecure), "apply", "-f", "-")
 	must(t, e.WaitSettled(within(t, limit), 3))
 	writeCanaryAndCutLog(t, e)
 

@@ -88,6 +88,9 @@ func installed(t *testing.T) {
 	}
 }
 
+// insecure is for the manifest of an Etcd in whose pods a test runs etcdctl.
+const insecure = "    insecure: true"
+
 // manifest is a first Etcd: no Secrets, no zones.
 func manifest(t *testing.T, name string, replicas int, more ...string) string {
 	t.Helper()

@@ -62,7 +62,7 @@ func hangLearner(t *testing.T, name string) hungEtcd {
 		kubectlLater(t, "delete", "etcd/"+name)
 		kubectlLater(t, "delete", "--wait=false", "pvc", "--selector=app.kubernetes.io/instance="+name)
 	})
-	kubectlInput(t, manifest(t, name, 3), "apply", "-f", "-")
+	kubectlInput(t, manifest(t, name, 3, insecure), "apply", "-f", "-")
 	must(t, e.WaitSettled(within(t, limit), 3))
 	writeCanaryAndCutLog(t, e)
 	got, err := e.Get(t.Context())

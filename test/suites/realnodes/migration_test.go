@@ -63,8 +63,8 @@ func TestMigrationFromBitnami(t *testing.T) {
 			}
 		}
 	}
-	if commands != 17 {
-		t.Errorf("ran %d commands, want 17", commands)
+	if commands != 19 {
+		t.Errorf("ran %d commands, want 19", commands)
 	}
 	must(t, realnode.Etcd{Cluster: shared, Namespace: "default", Name: "shop"}.WaitSettled(within(t, limit), 3))
 	must(t, w.Stop())
@@ -73,7 +73,8 @@ func TestMigrationFromBitnami(t *testing.T) {
 	name := importFrom(t, old)
 	must(t, shared.DeleteAnyway(within(t, limit), "etcd/shop", "--wait=false"))
 	kubectlInput(t, `{apiVersion: quorate.dev/v1alpha1, kind: Etcd, metadata: {name: imported}, spec: {replicas: 1,
-  etcd: {version: `+version+`, auth: {rootPasswordSecretRef: {name: shop-etcd}}, restoreFrom: {snapshot: `+name+`, `+store+`}}}}`, "apply", "-f", "-")
+  etcd: {version: `+version+`, insecure: true, auth: {rootPasswordSecretRef: {name: shop-etcd}},
+    restoreFrom: {snapshot: `+name+`, `+store+`}}}}`, "apply", "-f", "-")
 	kubectl(t, "patch", "service", "shop-etcd", "-p", `{"spec":{"selector":{"app.kubernetes.io/instance":"imported"}}}`)
 	kubectl(t, "wait", "etcd/imported", "--for=condition=Ready", "--timeout=4m")
 	must(t, cluster.UntilStable(within(t, limit), "the imported keys", w.Check))

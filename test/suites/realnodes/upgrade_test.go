@@ -18,9 +18,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
@@ -95,6 +97,7 @@ func upgradeFrom(t *testing.T, released string) {
 	kubectlInput(t, manifest(t, "main", 3), "-n", ns, "apply", "-f", "-")
 	e := realnode.Etcd{Cluster: shared, Namespace: ns, Name: "main"}
 	must(t, e.WaitSettled(within(t, limit), 3))
+	e.Reload = asItIs{e}
 	w := written(t, e)
 	goesOn(t, w, 100)
 	stillSecured := func() {}
@@ -133,6 +136,37 @@ func upgradeFrom(t *testing.T, released string) {
 	refused(t, e, "delete etcd main --dry-run=server", "deletion-protection")
 	stillSecured()
 	stillRecorded()
+	closeOpenEtcd(t, e, w)
+}
+
+// asItIs lets a writer follow an Etcd that switches its clients to TLS.
+type asItIs struct{ etcd realnode.Etcd }
+
+func (a asItIs) Load(context.Context) (realnode.Etcd, error) { return a.etcd, nil }
+
+// closeOpenEtcd checks that the upgrade has left an Etcd open, and then adds TLS, first for its members and then for its clients.
+func closeOpenEtcd(t *testing.T, e realnode.Etcd, w *realnode.Writer) {
+	upgraded, err := e.Get(t.Context())
+	must(t, err)
+	answers := strings.Join(leaks(t, e), "\n")
+	isOpen := strings.Contains(answers, ":2379/v3/kv/range") && strings.Contains(answers, ":2380/members") &&
+		strings.Contains(answers, ":8081/disk")
+	if !isOpen || !meta.IsStatusConditionTrue(upgraded.Status.Conditions, v1alpha1.ConditionOpen) {
+		t.Fatalf("the Etcd is not open, or does not say so: %s\n%s", realnode.Describe(upgraded), answers)
+	}
+	w.LongestPause()
+	for _, tls := range []string{`{"clients":false}`, `{"clients":true}`} {
+		kubectl(t, "-n", e.Namespace, "patch", "etcd", e.Name, "--type=merge", "-p", `{"spec":{"etcd":{"tls":`+tls+`}}}`)
+		must(t, e.WaitSettled(within(t, 2*limit), 3))
+		goesOn(t, w, 100)
+		t.Logf("tls: %s paused the writes for at most %s", tls, w.LongestPause())
+	}
+	if lost := kubectl(t, "-n", e.Namespace, "get", "events", "--field-selector=reason="+v1alpha1.EventQuorumLost, "-o", "name"); lost != "" {
+		t.Errorf("the quorum was lost: %s", lost)
+	}
+	for _, answer := range leaks(t, e) {
+		t.Error(answer)
+	}
 }
 
 // recordControlPlane creates an ExternalEtcdBackup. It returns what checks that the next manager continues

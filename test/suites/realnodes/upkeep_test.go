@@ -51,7 +51,8 @@ func TestUpkeepOfVersions(t *testing.T) {
 		must(t, err)
 		releases = append(releases, release)
 	}
-	busy, quiet := another(t, "busy", "etcd: {version: "+releases[0]+"}"), another(t, "quiet", "etcd: {version: "+releases[0]+"}")
+	busy := another(t, "busy", "etcd: {version: "+releases[0]+"}")
+	quiet := another(t, "quiet", "etcd: {insecure: true, version: "+releases[0]+"}") // The test runs etcdctl in its pods.
 	once, err := quiet.Write(t.Context())
 	must(t, err)
 	goesOn(t, once, 10)
@@ -108,7 +109,8 @@ func TestUpkeepOfSpace(t *testing.T) {
 func TestUpkeepOfVolumes(t *testing.T) {
 	classOf(t, "elastic", true, "8Gi")
 	classOf(t, "rigid", false, "8Gi", "16Gi")
-	elastic, rigid := another(t, "elastic", "etcd: {version: 3.7.3}, storage: {class: elastic}"), another(t, "rigid", "etcd: {version: 3.7.3}, storage: {class: rigid}")
+	const settings = "etcd: {insecure: true, version: 3.7.3}, " // The test runs etcdctl in the pods.
+	elastic, rigid := another(t, "elastic", settings+"storage: {class: elastic}"), another(t, "rigid", settings+"storage: {class: rigid}")
 	ids := memberIDs(t, elastic)
 	for e, why := range map[realnode.Etcd]string{elastic: "Expansion is in progress", rigid: "Their StorageClass does not support expansion"} {
 		written(t, e)

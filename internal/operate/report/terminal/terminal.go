@@ -36,6 +36,7 @@ func Screen(c report.Cluster, manager report.Manager, width int) string {
 	}
 	fact("Manager:", manager.Step)
 	fact("Quorum:", conditions.Do(describeQuorum(c))...)
+	fact("Connect:", conditions.Do(describeConnection(c.Connection))...)
 	fact("Database:", conditions.Do(describeSpace(c.Space))...)
 	fact("Restore:", conditions.Do(describeLoss(c))...)
 	fact("Running:", c.Work...)
@@ -59,6 +60,18 @@ func describeQuorum(c report.Cluster) string {
 		return "None. etcd has not reported any members."
 	}
 	return fmt.Sprintf("Too few voters respond to the manager. Voters needed: %d of %d.", c.Count.Quorum, c.Count.Voters)
+}
+
+func describeConnection(c *v1alpha1.Connection) string {
+	switch {
+	case c == nil:
+		return ""
+	case c.SecretName != "":
+		return fmt.Sprintf("%s, with the certificates in Secret %s.", c.Endpoint, c.SecretName)
+	case strings.HasPrefix(string(c.Endpoint), "https://"):
+		return fmt.Sprintf("%s, with your own certificates.", c.Endpoint)
+	}
+	return fmt.Sprintf("%s, without TLS.", c.Endpoint)
 }
 
 func describeSpace(s report.Space) string {

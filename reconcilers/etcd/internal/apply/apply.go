@@ -155,8 +155,7 @@ func (a *Applier) takeOverTemplate(ctx context.Context, key client.ObjectKey) er
 	return a.Client.Patch(ctx, taken, cycle.Unchanged(live))
 }
 
-// checkAdoption returns an error unless the Etcd is or may become the owner of an object. It reads the Etcd
-// again: a deletion that orphans the objects may have begun, and a new owner reference would undo that.
+// checkAdoption returns an error unless the Etcd is or may become the owner of an object.
 func (a *Applier) checkAdoption(ctx context.Context, o client.Object) error {
 	if o.GetResourceVersion() == "" || a.State.Owns(o) {
 		return nil
@@ -164,8 +163,14 @@ func (a *Applier) checkAdoption(ctx context.Context, o client.Object) error {
 	if !a.State.IsOrphan(o) {
 		return state.ErrForeign
 	}
-	live, err := cycle.Get[v1alpha1.Etcd](ctx, a.Live, client.ObjectKeyFromObject(a.State.Etcd))
-	if err == nil && (live == nil || live.UID != a.State.Etcd.UID || !live.DeletionTimestamp.IsZero()) {
+	return CheckNotDeleted(ctx, a.Live, a.State.Etcd)
+}
+
+// CheckNotDeleted reads an Etcd again before it adopts an object. A deletion that orphans the objects may have
+// begun, and a new owner reference would undo that.
+func CheckNotDeleted(ctx context.Context, from client.Reader, e *v1alpha1.Etcd) error {
+	live, err := cycle.Get[v1alpha1.Etcd](ctx, from, client.ObjectKeyFromObject(e))
+	if err == nil && (live == nil || live.UID != e.UID || !live.DeletionTimestamp.IsZero()) {
 		return errors.New("the object is not adopted, because the Etcd is being deleted")
 	}
 	return err

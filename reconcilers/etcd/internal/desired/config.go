@@ -64,6 +64,9 @@ func ConfigMap(s *state.Observed, defragment *guard.Member) (*corev1.ConfigMap, 
 	if hold := s.JoinHold(); err == nil && hold != "" {
 		configMap.Data[agent.JoinHoldFile] = hold
 	}
+	if err == nil && isAdopting(s) {
+		configMap.Data[agent.CheckProtocolsFile] = "true"
+	}
 	if names := OldDataToDelete(s.Etcd); err == nil && len(names) > 0 {
 		configMap.Data[agent.DeleteOldDataFile] = strings.Join(names, ",")
 	}

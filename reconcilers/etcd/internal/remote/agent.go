@@ -3,9 +3,11 @@ package remote
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -39,7 +41,7 @@ const (
 func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
 	defer cancel()
-	report, err := agent.AskDisk(ctx, c.agentClient(), c.agentAddress(ordinal))
+	report, err := agent.AskDisk(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
 	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
 		return agent.DiskReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
@@ -50,7 +52,7 @@ func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport,
 func (c *Client) StatusReport(ctx context.Context, ordinal int) (agent.StatusReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	report, err := agent.AskStatus(ctx, c.agentClient(), c.agentAddress(ordinal))
+	report, err := agent.AskStatus(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
 	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
 		return agent.StatusReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
@@ -61,7 +63,7 @@ func (c *Client) StatusReport(ctx context.Context, ordinal int) (agent.StatusRep
 func (c *Client) StoreReport(ctx context.Context, ordinal int) (agent.StoreReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	report, err := agent.AskStore(ctx, c.agentClient(), c.agentAddress(ordinal))
+	report, err := agent.AskStore(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
 	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
 		return agent.StoreReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
@@ -72,7 +74,7 @@ func (c *Client) StoreReport(ctx context.Context, ordinal int) (agent.StoreRepor
 func (c *Client) PeersReport(ctx context.Context, ordinal int) (agent.PeersReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	report, err := agent.AskPeers(ctx, c.agentClient(), c.agentAddress(ordinal))
+	report, err := agent.AskPeers(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
 	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
 		return agent.PeersReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
@@ -102,7 +104,7 @@ func (c *Client) SeedProgress(ctx context.Context, pod *corev1.Pod) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	report, _ := agent.AskProgress(ctx, c.agentClient(), helperAddress(pod))
+	report, _ := agent.AskProgress(ctx, c.agentClient(ctx, pod, 0), helperAddress(pod))
 	return DescribeProgress(report)
 }
 
@@ -113,7 +115,7 @@ func (c *Client) StagingReport(ctx context.Context, pod *corev1.Pod) (staged.Rep
 	}
 	ctx, cancel := context.WithTimeout(ctx, stagingTimeout)
 	defer cancel()
-	return agent.AskStaging(ctx, c.agentClient(), helperAddress(pod))
+	return agent.AskStaging(ctx, c.agentClient(ctx, pod, 0), helperAddress(pod))
 }
 
 func helperAddress(pod *corev1.Pod) string {
@@ -156,26 +158,47 @@ func (c *Client) Disk(ctx context.Context, ordinal int) v1alpha1.MemberDisk {
 func (c *Client) Scan(ctx context.Context, ordinal int, ask func(context.Context, *dial.HTTPClient, string) (rejoin.Witness, error)) (rejoin.Witness, error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	return ask(ctx, c.agentClient(), c.agentAddress(ordinal))
+	return ask(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
 }
 
 func (c *Client) agentAddress(ordinal int) string {
 	return net.JoinHostPort(c.State.Names.Host(c.State.Names.Pod(ordinal)), strconv.Itoa(render.AgentPort))
 }
 
-func (c *Client) agentClient() *dial.HTTPClient {
-	client := dial.NewHTTPClient(dial.HTTPOptions{Dialer: &dial.Dialer{Known: podAddresses(c.State)}})
-	if c.Agents != nil {
+func (c *Client) memberClient(ctx context.Context, ordinal int) *dial.HTTPClient {
+	return c.agentClient(ctx, c.State.Pod(ordinal), ordinal)
+}
+
+// agentClient accepts an answer only with the certificate of an ordinal's member, if the pod has TLS. The pod's spec decides
+// that, and not its answer, so whoever has taken over its address cannot choose plain HTTP.
+func (c *Client) agentClient(ctx context.Context, pod *corev1.Pod, ordinal int) *dial.HTTPClient {
+	options := dial.HTTPOptions{Dialer: &dial.Dialer{Known: podAddresses(c.State)}}
+	client := dial.NewHTTPClient(options)
+	switch {
+	case c.Agents != nil:
 		client.Transport = c.Agents
+	case pod == nil:
+		client.Transport = failing{errors.New("the pod does not exist")}
+	default:
+		if config, err := c.reportTLS(ctx, pod); err != nil {
+			client.Transport = failing{err}
+		} else if config != nil {
+			return agent.NewTLSClient(options, config, c.State.Names.Host(c.State.Names.Pod(ordinal)))
+		}
 	}
 	return client
 }
+
+// failing fails every request.
+type failing struct{ err error }
+
+func (f failing) RoundTrip(*http.Request) (*http.Response, error) { return nil, f.err }
 
 // VotersReport returns what the log of an ordinal says about the membership. It is zero after an error, and for an older agent.
 func (c *Client) VotersReport(ctx context.Context, ordinal int) agent.VotersReport {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	report, err := agent.AskVoters(ctx, c.agentClient(), c.agentAddress(ordinal))
+	report, err := agent.AskVoters(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
 	if err != nil || report.Name != c.State.Names.Pod(ordinal) {
 		return agent.VotersReport{}
 	}

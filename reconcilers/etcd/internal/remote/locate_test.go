@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -199,7 +200,8 @@ func TestAgentCannotRedirectOrSendLongHeaders(t *testing.T) {
 		},
 	} {
 		server := httptest.NewServer(answer)
-		_, err := agent.AskDisk(t.Context(), clientOf(t, etcdIn("tenant", "a")).agentClient(), server.Listener.Addr().String())
+		agents := clientOf(t, etcdIn("tenant", "a")).agentClient(t.Context(), &corev1.Pod{}, 0)
+		_, err := agent.AskDisk(t.Context(), agents, server.Listener.Addr().String())
 		if server.Close(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

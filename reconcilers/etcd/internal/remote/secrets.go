@@ -29,6 +29,8 @@ type Memory struct {
 	// access is how a shared cluster was last reached. A GitOps tool deletes the Secrets together with the
 	// Etcd, whose members have yet to be removed then.
 	access *access
+	// reportTLS is the same for the agents.
+	reportTLS *tls.Config
 	// authAppliedTo is the cluster to which spec.etcd.auth was last applied.
 	authAppliedTo v1alpha1.HexID
 }
@@ -65,10 +67,29 @@ func (c *Client) RememberAccess(ctx context.Context) {
 	if access, err := c.access(ctx); err == nil && !c.lacksLogin(access) {
 		c.Memory.access = &access
 	}
+	for i := range c.State.Pods {
+		if config, err := c.reportTLS(ctx, &c.State.Pods[i]); config != nil && err == nil {
+			c.Memory.reportTLS = config
+		}
+	}
 }
 
 // ForgetAccess drops the credentials from memory.
-func (c *Client) ForgetAccess() { c.Memory.access = nil }
+func (c *Client) ForgetAccess() { c.Memory.access, c.Memory.reportTLS = nil, nil }
+
+// reportTLS returns the certificate for a pod's agent, or nil for plain HTTP. A deleted Etcd falls back to the one that
+// RememberAccess has kept.
+func (c *Client) reportTLS(ctx context.Context, pod *corev1.Pod) (*tls.Config, error) {
+	secret := render.ReportSecretOf(pod)
+	if secret.Name == "" {
+		return nil, nil
+	}
+	config, err := c.ReadTLS(ctx, secret)
+	if err != nil && c.State.DeletedAt() != nil && c.Memory != nil && c.Memory.reportTLS != nil {
+		return c.Memory.reportTLS, nil //nolint:nilerr // The namespace's deletion has removed the Secrets.
+	}
+	return config, err
+}
 
 // clientTLS reads the client certificate for each connection, because Secrets are renewed. It returns
 // nil for plain HTTP. After TLS is switched off, members use it until they are restarted.

@@ -22,7 +22,7 @@ const ConfigKey = "guard.yaml"
 // and who was removed. If defragment is set, that member defragments its database when it starts.
 func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, accepted []rejoin.ID, quota int64, defragment *guard.Member) (*corev1.ConfigMap, error) {
 	config := &agent.Config{
-		DataDir: dataDir, PeerURLs: []string{n.PeerURL("{name}")}, ClientURLs: []string{n.ClientURL("{name}")},
+		DataDir: dataDir, PeerURLs: n.PeerURLs("{name}"), ClientURLs: []string{n.ClientURL("{name}")},
 		Cluster: cluster, Ledger: ledger, Accept: accepted, Etcd: etcdOptions(n, quota),
 	}
 	if defragment != nil {

@@ -97,7 +97,7 @@ func (n Names) PVC(ordinal int) string { return DataVolume + "-" + n.Pod(ordinal
 // Ordinal returns the ordinal of a member of this Etcd, given its name or its peer URL.
 func (n Names) Ordinal(member string) (ordinal int, own bool) {
 	for i := range MaxOrdinals {
-		if pod := n.Pod(i); member == pod || member == n.PeerURL(pod) || slices.Contains(n.AdditionalPeerURLs(pod), member) {
+		if pod := n.Pod(i); member == pod || slices.Contains(slices.Concat(n.PodPeerURLs(pod), n.AdditionalPeerURLs(pod)), member) {
 			return i, true
 		}
 	}
@@ -128,27 +128,6 @@ func (n Names) Users() v1alpha1.EtcdUsers {
 	return ptr.Deref(ptr.Deref(n.Settings().Auth, v1alpha1.Auth{}).Users, nil)
 }
 
-// HasManagedPeerTLS reports whether the controller issues the peer certificate.
-func (n Names) HasManagedPeerTLS() bool {
-	e := n.Etcd.Spec.Etcd
-	return e != nil && e.TLS != nil && e.PeerTLS == nil && ptr.Deref(e.TLS.Peers, true)
-}
-
-// Settings returns spec.etcd, or an empty one. The version has no leading v. With spec.etcd.tls,
-// clientTLS and peerTLS name the Secrets that the controller writes.
-func (n Names) Settings() v1alpha1.EtcdConfig {
-	settings := ptr.Deref(n.Etcd.Spec.Etcd, v1alpha1.EtcdConfig{})
-	settings.Version = strings.TrimPrefix(settings.Version, "v")
-	own := func(role string) v1alpha1.LocalRef { return v1alpha1.LocalRef{Name: n.IssuedSecret(role)} }
-	if settings.TLS != nil {
-		settings.ClientTLS = &v1alpha1.ClientTLS{ServerSecretRef: own("server"), ClientSecretRef: own("root")}
-	}
-	if n.HasManagedPeerTLS() {
-		settings.PeerTLS = &v1alpha1.PeerTLS{SecretRef: own("peer")}
-	}
-	return settings
-}
-
 // Options returns spec.etcd.options. That is a pointer so that EtcdConfig stays comparable.
 func (n Names) Options() Options { return Options(ptr.Deref(n.Settings().Options, nil)) }
 
@@ -166,7 +145,7 @@ func scheme(tls bool) string {
 func (n Names) clientPort() int32    { return cmp.Or(n.Settings().ClientPort, 2379) }
 func (n Names) peerPort() int32      { return cmp.Or(n.Settings().PeerPort, 2380) }
 func (n Names) clientScheme() string { return scheme(n.Settings().ClientTLS != nil) }
-func (n Names) peerScheme() string   { return scheme(n.Settings().PeerTLS != nil) }
+func (n Names) peerScheme() string   { return scheme(n.PeerTLS().ListensWithTLS()) }
 
 // Host returns the DNS name of a pod.
 func (n Names) Host(pod string) string {
@@ -180,8 +159,22 @@ func urlOf(scheme, host string, port int32) string {
 	return scheme + "://" + host + ":" + strconv.Itoa(int(port))
 }
 
-// PeerURL returns the peer URL of the member in a pod.
+// PeerURL returns the peer URL that the member in a new pod listens at.
 func (n Names) PeerURL(pod string) string { return urlOf(n.peerScheme(), n.Host(pod), n.peerPort()) }
+
+// PodPeerURLs returns the peer URLs that lead to a pod, without TLS and with it. Either one identifies the pod's member.
+func (n Names) PodPeerURLs(pod string) []string {
+	return []string{urlOf(scheme(false), n.Host(pod), n.peerPort()), urlOf(scheme(true), n.Host(pod), n.peerPort())}
+}
+
+// PeerURLs returns those of PodPeerURLs that a member advertises. While TLS is added it has both, because etcd
+// tries a member's URLs in turn. The members can then restart in any order, and at any time.
+func (n Names) PeerURLs(pod string) []string {
+	if state := n.PeerTLS(); state == v1alpha1.PeerTLSPreparing || state == v1alpha1.PeerTLSSwitching {
+		return n.PodPeerURLs(pod)
+	}
+	return []string{n.PeerURL(pod)}
+}
 
 // ClientURL returns the client URL that the spec gives the member in a pod.
 func (n Names) ClientURL(pod string) string {
@@ -200,16 +193,16 @@ func (n Names) Slots(size int) []guard.Own {
 	return out
 }
 
-// Slot returns the name and the peer URL that a member with this ordinal has.
+// Slot returns the name and the peer URLs that identify the member with this ordinal.
 func Slot(n Names, ordinal int) guard.Own {
 	name := n.Pod(ordinal)
-	return guard.Own{Ordinal: ordinal, Name: name, PeerURLs: []string{n.PeerURL(name)}}
+	return guard.Own{Ordinal: ordinal, Name: name, PeerURLs: n.PodPeerURLs(name)}
 }
 
 // InitialMembers returns the members that form a new cluster of this size.
 func (n Names) InitialMembers(size int) (out []rejoin.Founder) {
-	for _, slot := range n.Slots(size) {
-		out = append(out, rejoin.Founder{Name: slot.Name, PeerURLs: slot.PeerURLs})
+	for i := range size {
+		out = append(out, rejoin.Founder{Name: n.Pod(i), PeerURLs: n.PeerURLs(n.Pod(i))})
 	}
 	return out
 }

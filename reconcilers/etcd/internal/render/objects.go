@@ -167,6 +167,7 @@ func SeedPod(p Params, job seed.Job, pvc, identity string) *corev1.Pod {
 	pod.Annotations["karpenter.sh/do-not-disrupt"] = "true"
 	pod.Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false"
 	pod.Spec.InitContainers, pod.Spec.Containers, pod.Spec.Volumes = nil, []corev1.Container{run}, volumes
+	addReportTLS(&pod.Spec, p.Names)
 	pod.Spec.RestartPolicy = corev1.RestartPolicyOnFailure
 	// The members start as soon as the container has exited, while the pod may still exist. The scheduler of
 	// Kubernetes 1.34 does not retry a pod for five minutes if another pod's anti-affinity has rejected it.

@@ -30,9 +30,10 @@ func (n Names) AdditionalPeerURLs(pod string) []string {
 	return nil
 }
 
-// WithoutPeerURL returns the URLs other than a pod's PeerURL, sorted.
+// WithoutPeerURL returns the URLs other than PodPeerURLs, sorted.
 func (n Names) WithoutPeerURL(pod string, urls []string) []string {
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(urls))), func(u string) bool { return u == n.PeerURL(pod) })
+	own := n.PodPeerURLs(pod)
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(urls))), func(u string) bool { return slices.Contains(own, u) })
 }
 
 // AdditionalHosts returns the DNS names and IP addresses in the URLs of HasAdditionalPeerURLs, sorted.

@@ -134,6 +134,9 @@ func podTemplate(p Params) corev1.PodTemplateSpec {
 	if p.TokenKeyHash != "" {
 		t.Annotations[TokenKeyAnnotation] = p.TokenKeyHash
 	}
+	if p.PeerTLS() == v1alpha1.PeerTLSPreparing {
+		t.Annotations[PreparingAnnotation] = "true"
+	}
 	if len(p.Options) > 0 {
 		t.Annotations[SpecOptionsAnnotation] = p.Options.Hash()
 	}
@@ -179,6 +182,7 @@ func agentContainer(p Params, name, verb, flag string) corev1.Container {
 	if p.Settings().Auth != nil {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.LoginVariable, Value: loginDir})
 	}
+	out.Env = append(out.Env, reportVariables(p.Names)...)
 	return out
 }
 
@@ -205,6 +209,9 @@ func guardContainer(p Params) corev1.Container {
 	out.ReadinessProbe = &corev1.Probe{
 		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: agent.WaitingProbePath, Port: intstr.FromString("probe")}},
 		PeriodSeconds: 5, TimeoutSeconds: 5, FailureThreshold: 3,
+	}
+	if reportVariables(p.Names) != nil {
+		out.ReadinessProbe.HTTPGet.Scheme = corev1.URISchemeHTTPS
 	}
 	return out
 }

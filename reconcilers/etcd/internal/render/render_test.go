@@ -53,7 +53,7 @@ func TestSecretsInPods(t *testing.T) {
 			t.Errorf("of Secret %s the pod sees %q", v.Secret.SecretName, got)
 		}
 	}
-	want := map[string]string{"prepare": "server client", "guard": "server client", "etcd": "server peer"}
+	want := map[string]string{"prepare": "server client peer", "guard": "server client peer", "etcd": "server peer"}
 	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
 		var seen []string
 		for _, m := range c.VolumeMounts {

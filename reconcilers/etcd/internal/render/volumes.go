@@ -89,7 +89,7 @@ func secretVolumes(n Names) (out []secretVolume) {
 			secretVolume{name: agentTLSVolume, source: ClientSecret(n).source(), dir: agentTLSDir, agent: true})
 	}
 	if n.Settings().PeerTLS != nil {
-		out = append(out, secretVolume{name: peerTLSVolume, source: PeerSecret(n).source(), dir: peerTLSDir, agent: n.HasAdditionalPeerURLs(), etcd: true})
+		out = append(out, secretVolume{name: peerTLSVolume, source: PeerSecret(n).source(), dir: peerTLSDir, agent: true, etcd: true})
 	}
 	if auth := n.Settings().Auth; auth != nil {
 		key := projection(n.TokenKeySecret(), login.TokenKeyFile, login.TokenKeyFile)

@@ -187,7 +187,7 @@ spec:
         quorate.dev/agent-image: quorate:1
         quorate.dev/etcd-image: etcd:v3.7.3
         quorate.dev/options: 7ae3ee0e84440ab5
-        quorate.dev/template: template:33616afca931e464
+        quorate.dev/template: template:ca1789eadcf31358
         quorate.dev/trusted: 'client: ca.example.com (db9f5e20); peer: peer.example.com
           (949b3951)'
       labels:
@@ -264,6 +264,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         image: quorate:1
         imagePullPolicy: IfNotPresent
         lifecycle:
@@ -279,6 +283,7 @@ spec:
           httpGet:
             path: /readyz?wait=true
             port: probe
+            scheme: HTTPS
           periodSeconds: 5
           timeoutSeconds: 5
         resources:
@@ -309,6 +314,9 @@ spec:
         - mountPath: /etc/etcd/agent-tls
           name: agent-tls
           readOnly: true
+        - mountPath: /etc/etcd/peer-tls
+          name: peer-tls
+          readOnly: true
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
@@ -324,6 +332,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         - name: ETCD_RELEASE
           value: 3.7.3
         - name: QUORATE_BIND_ADDRESS
@@ -358,6 +370,9 @@ spec:
           readOnly: true
         - mountPath: /etc/etcd/agent-tls
           name: agent-tls
+          readOnly: true
+        - mountPath: /etc/etcd/peer-tls
+          name: peer-tls
           readOnly: true
       nodeSelector:
         example.com/disk: ssd

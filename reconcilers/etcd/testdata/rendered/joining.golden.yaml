@@ -173,7 +173,7 @@ spec:
         quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: registry.example.com/etcd:custom
         quorate.dev/options: 11fab5982fdf4714
-        quorate.dev/template: template:33616afca931e464
+        quorate.dev/template: template:ca1789eadcf31358
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate

@@ -2,34 +2,48 @@ apiVersion: v1
 data:
   guard.yaml: |
     clientURLs:
-    - http://{name}.main-peer.plant.svc:2379
+    - https://{name}.main-peer.plant.svc:2379
     cluster:
       clientEndpoints:
-      - http://main.plant.svc:2379
-      - http://main-0.main-peer.plant.svc:2379
-      - http://main-1.main-peer.plant.svc:2379
-      - http://main-2.main-peer.plant.svc:2379
+      - https://main.plant.svc:2379
+      - https://main-0.main-peer.plant.svc:2379
+      - https://main-1.main-peer.plant.svc:2379
+      - https://main-2.main-peer.plant.svc:2379
       founders:
       - name: main-0
         peerURLs:
-        - http://main-0.main-peer.plant.svc:2380
+        - https://main-0.main-peer.plant.svc:2380
       - name: main-1
         peerURLs:
-        - http://main-1.main-peer.plant.svc:2380
+        - https://main-1.main-peer.plant.svc:2380
       - name: main-2
         peerURLs:
-        - http://main-2.main-peer.plant.svc:2380
+        - https://main-2.main-peer.plant.svc:2380
       replicas: 3
       token: main
     dataDir: /var/lib/etcd/data
     etcd:
       auto-compaction-mode: periodic
       auto-compaction-retention: 1h
-      listen-client-urls: http://0.0.0.0:2379
-      listen-peer-urls: http://0.0.0.0:2380
+      client-transport-security:
+        cert-file: /etc/etcd/client-tls/tls.crt
+        client-cert-auth: true
+        key-file: /etc/etcd/client-tls/tls.key
+        trusted-ca-file: /etc/etcd/client-tls/ca.crt
+      listen-client-urls: https://0.0.0.0:2379
+      listen-peer-urls: https://0.0.0.0:2380
+      peer-transport-security:
+        cert-file: /etc/etcd/peer-tls/tls.crt
+        client-cert-auth: true
+        key-file: /etc/etcd/peer-tls/tls.key
+        trusted-ca-file: /etc/etcd/peer-tls/ca.crt
       strict-reconfig-check: true
     peerURLs:
-    - http://{name}.main-peer.plant.svc:2380
+    - https://{name}.main-peer.plant.svc:2380
+    tls:
+      caFile: /etc/etcd/agent-tls/ca.crt
+      certFile: /etc/etcd/agent-tls/tls.crt
+      keyFile: /etc/etcd/agent-tls/tls.key
 kind: ConfigMap
 metadata:
   annotations:
@@ -181,8 +195,10 @@ spec:
         quorate.dev/agent-image: quorate:1
         quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: etcd:v3.6.16
-        quorate.dev/options: 8dbb30b468a03efd
-        quorate.dev/template: template:33616afca931e464
+        quorate.dev/options: cc1f465ea9ecbd87
+        quorate.dev/template: template:ca1789eadcf31358
+        quorate.dev/trusted: 'client: main-quorate-client-ca (random); peer: main-quorate-peer-ca
+          (random)'
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate
@@ -235,6 +251,12 @@ spec:
           name: data
         - mountPath: /run/quorate
           name: run
+        - mountPath: /etc/etcd/client-tls
+          name: client-tls
+          readOnly: true
+        - mountPath: /etc/etcd/peer-tls
+          name: peer-tls
+          readOnly: true
       - command:
         - /quorate-guard
         - serve
@@ -246,6 +268,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         image: quorate:1
         imagePullPolicy: IfNotPresent
         lifecycle:
@@ -261,6 +287,7 @@ spec:
           httpGet:
             path: /readyz?wait=true
             port: probe
+            scheme: HTTPS
           periodSeconds: 5
           timeoutSeconds: 5
         resources:
@@ -285,6 +312,15 @@ spec:
         - mountPath: /etc/quorate
           name: config
           readOnly: true
+        - mountPath: /etc/etcd/client-tls
+          name: client-tls
+          readOnly: true
+        - mountPath: /etc/etcd/agent-tls
+          name: agent-tls
+          readOnly: true
+        - mountPath: /etc/etcd/peer-tls
+          name: peer-tls
+          readOnly: true
       enableServiceLinks: false
       initContainers:
       - command:
@@ -298,6 +334,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         - name: ETCD_RELEASE
           value: 3.6.16
         - name: QUORATE_BIND_ADDRESS
@@ -327,6 +367,15 @@ spec:
         - mountPath: /etc/quorate
           name: config
           readOnly: true
+        - mountPath: /etc/etcd/client-tls
+          name: client-tls
+          readOnly: true
+        - mountPath: /etc/etcd/agent-tls
+          name: agent-tls
+          readOnly: true
+        - mountPath: /etc/etcd/peer-tls
+          name: peer-tls
+          readOnly: true
       priorityClassName: quorate-etcd
       securityContext:
         fsGroup: 65532
@@ -344,6 +393,39 @@ spec:
         name: config
       - emptyDir: {}
         name: run
+      - name: client-tls
+        secret:
+          defaultMode: 288
+          items:
+          - key: tls.crt
+            path: tls.crt
+          - key: tls.key
+            path: tls.key
+          - key: ca.crt
+            path: ca.crt
+          secretName: main-quorate-server
+      - name: agent-tls
+        secret:
+          defaultMode: 288
+          items:
+          - key: tls.crt
+            path: tls.crt
+          - key: tls.key
+            path: tls.key
+          - key: ca.crt
+            path: ca.crt
+          secretName: main-quorate-root
+      - name: peer-tls
+        secret:
+          defaultMode: 288
+          items:
+          - key: tls.crt
+            path: tls.crt
+          - key: tls.key
+            path: tls.key
+          - key: ca.crt
+            path: ca.crt
+          secretName: main-quorate-peer
   updateStrategy:
     type: OnDelete
   volumeClaimTemplates:

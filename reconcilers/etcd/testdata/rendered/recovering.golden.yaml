@@ -53,7 +53,7 @@ spec:
         quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: etcd:v3.6.16
         quorate.dev/options: 11fab5982fdf4714
-        quorate.dev/template: template:33616afca931e464
+        quorate.dev/template: template:ca1789eadcf31358
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate

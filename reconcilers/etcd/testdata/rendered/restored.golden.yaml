@@ -186,7 +186,7 @@ spec:
         quorate.dev/defaults: priority,requests
         quorate.dev/etcd-image: etcd:v3.5.35
         quorate.dev/options: 65109b98f282bc86
-        quorate.dev/template: template:33616afca931e464
+        quorate.dev/template: template:ca1789eadcf31358
         quorate.dev/trusted: 'client: server.example.com (b37d5480)'
       labels:
         app.kubernetes.io/instance: main
@@ -254,6 +254,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         image: quorate:1
         imagePullPolicy: IfNotPresent
         lifecycle:
@@ -269,6 +273,7 @@ spec:
           httpGet:
             path: /readyz?wait=true
             port: probe
+            scheme: HTTPS
           periodSeconds: 5
           timeoutSeconds: 5
         resources:
@@ -312,6 +317,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         - name: ETCD_RELEASE
           value: 3.5.35
         - name: QUORATE_BIND_ADDRESS

@@ -210,7 +210,7 @@ spec:
         quorate.dev/etcd-image: etcd:v3.6.16
         quorate.dev/options: 34476c47f968dfaf
         quorate.dev/spec-options: 486191549ee0734c
-        quorate.dev/template: template:33616afca931e464
+        quorate.dev/template: template:ca1789eadcf31358
         quorate.dev/token-key: 992a93455c71fedd
         quorate.dev/trusted: 'client: server.example.com (b37d5480)'
       labels:
@@ -296,6 +296,10 @@ spec:
           value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=720h0m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
         - name: QUORATE_LOGIN_DIR
           value: /etc/etcd/login
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         image: quorate:1
         imagePullPolicy: IfNotPresent
         lifecycle:
@@ -311,6 +315,7 @@ spec:
           httpGet:
             path: /readyz?wait=true
             port: probe
+            scheme: HTTPS
           periodSeconds: 5
           timeoutSeconds: 5
         resources:
@@ -361,6 +366,10 @@ spec:
           value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=720h0m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
         - name: QUORATE_LOGIN_DIR
           value: /etc/etcd/login
+        - name: QUORATE_SERVER_TLS
+          value: /etc/etcd/client-tls
+        - name: QUORATE_CLIENT_TLS
+          value: /etc/etcd/agent-tls
         - name: ETCD_RELEASE
           value: 3.6.16
         - name: QUORATE_BIND_ADDRESS

@@ -19,9 +19,7 @@ func (w Want) Problems(r cluster.Result) []string {
 	if refused := r.Code != 0; refused != w.Refused {
 		problems = append(problems, fmt.Sprintf("kubectl exited with code %d", r.Code))
 	}
-	// The demos' Etcds have no TLS, so each creation also gets that warning.
-	named := slices.DeleteFunc(RulesIn(answer), func(id string) bool { return id == "no-tls" })
-	if got, want := named, slices.Sorted(slices.Values(w.Rules)); !slices.Equal(got, want) {
+	if got, want := RulesIn(answer), slices.Sorted(slices.Values(w.Rules)); !slices.Equal(got, want) {
 		problems = append(problems, fmt.Sprintf("the output names the rules %v, want %v", got, want))
 	}
 	for _, says := range w.Says {

@@ -110,7 +110,7 @@ func trustChecks(n render.Names, pod *corev1.PodSpec) (checks []trustCheck) {
 			checks = append(checks, trustCheck{newClient, server, true, nil}, trustCheck{certificate: newClient, cas: newServer}, trustCheck{certificate: client, cas: newServer})
 		}
 	}
-	if newPeer := render.PeerSecret(n); n.ChangesIssuer("peer", peer, newPeer) {
+	if newPeer := render.PeerSecret(n); n.ChangesIssuer("peer", peer, newPeer) && n.PeerTLS().ListensWithTLS() {
 		checks = append(checks, trustCheck{newPeer, peer, true, diagnose.PeerCertificate}, trustCheck{certificate: peer, cas: newPeer})
 	}
 	return checks

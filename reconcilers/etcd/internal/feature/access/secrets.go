@@ -19,6 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/certs"
@@ -107,7 +108,8 @@ func (r *Reconciler) tolerate(err error) error {
 	case err == nil, apierrors.IsConflict(err):
 		return err
 	case apierrors.IsForbidden(err):
-		err = fmt.Errorf("%w; spec.etcd.tls and spec.etcd.auth need the chart value manageSecrets", err)
+		err = fmt.Errorf("%w; Quorate's certificates, which are the default, and spec.etcd.auth need the chart value manageSecrets. "+
+			"Without it, set spec.etcd.clientTLS and peerTLS to your own certificates, or create an open Etcd with spec.etcd.insecure", err)
 	}
 	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrWriteSecret, "Cannot write "+conditions.OneLine(err)+".")
 	return nil
@@ -209,8 +211,9 @@ var rotationEvents = map[certs.Step]string{
 // The first certificate is the one that the members present.
 func (r *Reconciler) writeCertificates(ctx context.Context, caSecret string, wanted []certificate) error {
 	s := r.State
+	overlap := cmp.Or(ptr.Deref(s.Names.ManagedTLS(), v1alpha1.ManagedTLS{}).OverlapSeconds, defaultOverlapSeconds)
 	issuer := certs.Issuer{
-		Name: caSecret, Now: s.Clock.Now(), Overlap: time.Duration(cmp.Or(s.Names.Settings().TLS.OverlapSeconds, defaultOverlapSeconds)) * time.Second,
+		Name: caSecret, Now: s.Clock.Now(), Overlap: time.Duration(overlap) * time.Second,
 		IsLoaded: func(ca *x509.Certificate) bool { return strings.Contains(s.Etcd.Status.Trusted, observe.CAName(ca)) },
 		IsShared: sharesCAs(s),
 	}
@@ -328,6 +331,9 @@ func foreignRemedy(s *state.Observed, owner *metav1.OwnerReference) string {
 // adopt leaves the owners as they are if changing them is forbidden, as on OpenShift, where that needs the permission
 // to delete Secrets. A Secret that a deleted Etcd still controls is of no use then, because Kubernetes is about to delete it.
 func (r *Reconciler) adopt(ctx context.Context, current, wanted *corev1.Secret) error {
+	if err := apply.CheckNotDeleted(ctx, r.Remote.Live, r.State.Etcd); err != nil {
+		return err
+	}
 	wanted.OwnerReferences = r.State.Names.Meta("").OwnerReferences
 	err := r.Client.Patch(ctx, wanted, cycle.Unchanged(current))
 	if !apierrors.IsForbidden(err) || metav1.GetControllerOfNoCopy(current) != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -68,7 +69,12 @@ func (r *Reconciler) AdoptOrphans(ctx context.Context) error {
 			return state.ErrSkipToStatus
 		}
 	}
-	r.Out.Status.ClusterID = id
+	peerTLS, earlier := protocolsOf(config, templateOf(s))
+	if !desired.CanInherit(s.Names, earlier) {
+		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrTLSUndecided, r.Out.Explain(diagnose.UndecidedTLS(s.Names, &earlier)))
+		return state.ErrSkipToStatus
+	}
+	r.Out.Status.ClusterID, r.Out.Status.PeerTLS = id, peerTLS
 	recoverStatus(r.Out.Status, config, templateOf(s))
 	r.Out.Inform(v1alpha1.EventAdopted, fmt.Sprintf("Adopted cluster %s and the objects of an earlier Etcd with this name.", id))
 	return r.Out.WriteStatus(ctx)
@@ -126,6 +132,17 @@ func templateOf(s *state.Observed) *appsv1.StatefulSet {
 	}
 	template := corev1.PodTemplateSpec{ObjectMeta: s.Pods[0].ObjectMeta, Spec: s.Pods[0].Spec}
 	return &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Template: template}}
+}
+
+// protocolsOf returns what the earlier Etcd's members use. Either config or set may be nil.
+func protocolsOf(config *agent.Config, set *appsv1.StatefulSet) (peerTLS v1alpha1.PeerTLSState, _ agent.Protocols) {
+	if config != nil {
+		peerTLS = render.PeerTLSOfConfig(config)
+		return peerTLS, agent.Protocols{PeerTLS: peerTLS.ListensWithTLS(), ClientTLS: config.TLS != nil}
+	}
+	peerTLS = render.PeerTLSOf(set.Spec.Template.Annotations, &set.Spec.Template.Spec)
+	server, _, _ := render.TLSSecretsOf(&set.Spec.Template.Spec)
+	return peerTLS, agent.Protocols{PeerTLS: peerTLS.ListensWithTLS(), ClientTLS: server.Name != ""}
 }
 
 // recoverStatus restores the fields that the pod template depends on, so that an adoption changes no

@@ -104,7 +104,7 @@ func (r *Reconciler) setPeerURLs(ctx context.Context, ordinal int, m guard.Membe
 	if err := r.Out.WriteStatus(ctx); err != nil {
 		return err
 	}
-	urls := append([]string{s.Names.PeerURL(s.Names.Pod(ordinal))}, additional...)
+	urls := append(s.Names.PeerURLs(s.Names.Pod(ordinal)), additional...)
 	if err := action.SetPeerURLs(ctx, m, urls); err != nil {
 		r.failPeerURLs("Cannot change the peer URLs of member %s: %s. Quorate will retry.", m.Label(), diagnose.CallFailure(err.Error()))
 		return nil

@@ -86,7 +86,8 @@ func schemeProblems(s *state.Observed, source *etcdclient.View) []string {
 		return nil
 	case hasTLS:
 		return []string{"Its peer URLs do not use TLS, but this Etcd's do. " +
-			"Recreate this Etcd without spec.etcd.peerTLS, and with spec.etcd.tls.peers set to false if it has spec.etcd.tls."}
+			"Recreate this Etcd without spec.etcd.peerTLS, and with spec.etcd.tls.peers set to false if it has spec.etcd.tls. " +
+			"Add TLS between members once the migration has ended."}
 	}
 	return []string{"Its peer URLs use TLS, but this Etcd's do not. Recreate this Etcd with spec.etcd.peerTLS."}
 }

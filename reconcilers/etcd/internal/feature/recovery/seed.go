@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +18,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/seed"
 	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -208,6 +210,9 @@ func (r seeder) createPod(ctx context.Context, founder int) replacing.Result {
 		return resultOfCheck(err)
 	}
 	if r.kind == replacing.RestoreFrom { // The reconcile that finds the pod's result does not read the store.
+		if result := r.inheritProtocols(ctx); result.Verdict != replacing.Done {
+			return result
+		}
 		r.Out.Status.Recovery.Origin = r.source.Origin
 		if err := r.Out.WriteStatus(ctx); err != nil {
 			return resultOfCall(err)
@@ -230,6 +235,29 @@ func (r seeder) createPod(ctx context.Context, founder int) replacing.Result {
 		return done
 	}
 	return resultOfWrite(err)
+}
+
+// inheritProtocols gives a new Etcd whose spec says nothing about TLS the protocols that its clients have used so far.
+func (r seeder) inheritProtocols(ctx context.Context) replacing.Result {
+	n, earlier := r.State.Names, (*agent.Protocols)(r.chosen.Protocols)
+	if earlier == nil && n.Settings().Insecure {
+		earlier = &agent.Protocols{}
+	}
+	switch {
+	case n.SpecNamesTLS():
+		return done
+	case earlier == nil || !desired.CanInherit(n, *earlier):
+		message := r.Out.Explain(diagnose.UndecidedTLS(n, earlier))
+		r.Out.Fail(v1alpha1.ErrTLSUndecided, message)
+		return working("Waiting for the spec to say whether this Etcd uses TLS.")
+	case r.Out.Status.PeerTLS == render.PeerTLSIf(earlier.PeerTLS):
+		return done
+	}
+	if err := r.Out.RecordPeerTLS(ctx, render.PeerTLSIf(earlier.PeerTLS)); err != nil {
+		return resultOfCall(err)
+	}
+	r.Out.AgainWithin(state.RequeueImmediate) // The Secrets have to be written first.
+	return working("Taking over the protocols of the snapshot's Etcd.")
 }
 
 func (r seeder) createPVC(ctx context.Context, founder int) replacing.Result {
@@ -256,6 +284,7 @@ func (r seeder) seedJob(ctx context.Context) (work seed.Job, err error) {
 	} else {
 		work, err = r.restoreJob(ctx)
 	}
-	work.Founder = worker.Founder{Name: founder.Name, PeerURL: r.State.Names.PeerURL(founder.Name), Token: status.Recovery.Token}
+	peerURLs := strings.Join(r.State.Names.PeerURLs(founder.Name), ",")
+	work.Founder = worker.Founder{Name: founder.Name, PeerURL: peerURLs, Token: status.Recovery.Token}
 	return work, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -187,7 +188,7 @@ func (r stager) syncStagingPods(ctx context.Context, staging *v1alpha1.Staging, 
 	work.Floor, work.Stage = staging.Floor, &seed.Stage{Time: staging.Since.UTC(), Quota: params.Quota}
 	members := map[string]string{}
 	for _, name := range staging.Members {
-		members[name] = s.Names.PeerURL(name)
+		members[name] = strings.Join(s.Names.PeerURLs(name), ",")
 	}
 	err = cmp.Or(parallel.Map(missing, func(i int) error {
 		own, name := work, staging.Members[i]

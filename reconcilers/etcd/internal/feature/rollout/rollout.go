@@ -184,7 +184,7 @@ func awaitedProblem(s *state.Observed, name string) v1alpha1.Problem {
 	ordinal, _ := s.Names.Ordinal(name)
 	p := v1alpha1.Problem{
 		Cause:  "The rolling update is waiting for pod " + name,
-		Detail: diagnose.ProblemText(s, ordinal),
+		Detail: cmp.Or(diagnose.ProblemText(s, ordinal), s.Agents[name].Waiting),
 		Risk:   "No other pod is updated until this pod is ready.",
 		Steps:  conditions.Do("If the change is faulty, correct it"),
 	}

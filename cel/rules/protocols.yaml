@@ -1,0 +1,30 @@
+# The TLS that an Etcd has, for the rules of this folder. A spec without tls, clientTLS and peerTLS gets it from the status.
+variables:
+# Whether such a spec means an empty tls. An Etcd that an earlier release has formed has no status.peerTLS at first.
+- name: hasDefaultTLS
+  expression: |
+    oldSelf.?status.?peerTLS.hasValue() ? oldSelf.status.peerTLS in ['Switching', 'Enabled']
+    : !oldSelf.?status.?clusterID.hasValue() && !self.spec.?etcd.?insecure.orValue(false)
+# What the new spec leads to, followed by the same for the old spec. At creation, the two are equal.
+- name: protocols
+  expression: |
+    [self.spec.?etcd.orValue({}), oldSelf == null ? self.spec.?etcd.orValue({}) : oldSelf.spec.?etcd.orValue({})].map(c, {
+      'issuesClientTLS':
+        has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.hasDefaultTLS,
+      'hasOwnClientTLS': has(c.clientTLS),
+      'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.hasDefaultTLS),
+      'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
+      'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
+    })
+- name: hasClientTLS
+  expression: variables.protocols[0].issuesClientTLS || variables.protocols[0].hasOwnClientTLS
+- name: verifiesCertificates
+  expression: variables.protocols.map(p, (p.issuesClientTLS || p.hasOwnClientTLS) && !p.ignoresCertificates)
+- name: admitsAnyClient
+  expression: '[0, 1].map(i, !variables.verifiesCertificates[i] && !variables.protocols[i].hasAuth)'
+# A disaster must not end in a refusal, so the manifest of an open Etcd is admitted if the Etcd continues with earlier data.
+- name: mayBeOpen
+  expression: |
+    self.spec.?etcd.?insecure.orValue(false) || oldSelf == null && (
+      self.spec.?storage.?adoptClusterID.hasValue() || self.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
+      || self.spec.?etcd.?restoreFrom.hasValue() || self.metadata.?labels[?'velero.io/restore-name'].hasValue())
