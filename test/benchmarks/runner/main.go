@@ -23,8 +23,8 @@ type group struct {
 	run  func(ctx context.Context) ([]Row, error)
 }
 
-// onRequest has the groups that run only if ONLY selects them. They need up to 40 GiB of disk, and large needs root.
-var onRequest = []string{"maximum", "large"}
+// onRequest has the groups that run only if ONLY selects them. They need root, or up to 40 GiB of disk.
+var onRequest = []string{"creation", "maximum", "large"}
 
 func groups() []group {
 	return []group{
@@ -45,6 +45,7 @@ func groups() []group {
 		{"outage", outageRows},
 		{"recording", recordingRows},
 		{"backup-run", commandRows},
+		programGroup("creation", "creation"),
 		programGroup("maximum", "compression", "maximum"),
 		programGroup("large", "large"),
 	}
