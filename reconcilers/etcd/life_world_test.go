@@ -129,6 +129,9 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 	return l
 }
 
+// declareOpen keeps the plain HTTP of the simulated members from being a problem of its own, with its own commands.
+func (l *life) declareOpen() { l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Insecure = true }) }
+
 func readyNode(name string) *corev1.Node {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
 	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}

@@ -68,6 +68,7 @@ func TestLargerVolumesWaitForAPolicy(t *testing.T) {
 	} {
 		t.Run(cause, func(t *testing.T) {
 			l := settledLife(t, 3)
+			l.declareOpen()
 			uid := l.set().UID
 			l.apiStore.policy = p
 			l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Quota = l.etcd().Status.Space.Quota }) // The pods have no other reason to restart.

@@ -128,6 +128,7 @@ func TestStalledScaleOutIsOneProblem(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := c.stall(t)
+			l.declareOpen()
 			l.passFor(time.Minute)
 			for _, when := range []string{"at first", "after the progress deadline"} {
 				e := l.etcd()
