@@ -3,7 +3,8 @@ defaults:
   old: {spec: {replicas: 3}}
   message: >-
     This change of spec.service or spec.networkPolicy is refused: the Etcd is open, so more callers could read and overwrite every key.
-    Set spec.etcd.tls to {}. To accept that, set spec.etcd.insecure to true. (open-etcd-exposed)
+    First set spec.etcd.tls to {}, and wait until the Etcd is Ready. To accept an open Etcd, set spec.etcd.insecure to true.
+    (open-etcd-exposed)
 cases:
 - name: a load balancer
   old:
@@ -46,7 +47,7 @@ cases:
     spec: {replicas: 3}
     status: {clusterID: cdf818194e3a8c32, peerTLS: Disabled}
   patch: {spec: {etcd: {tls: {}}, service: {type: LoadBalancer}}}
-  expect: allow
+  expect: deny
 - name: another change
   old:
     spec: {service: {type: LoadBalancer}}
@@ -106,4 +107,22 @@ cases:
     spec: {networkPolicy: {}}
     status: {clusterID: cdf818194e3a8c32, peerTLS: Disabled}
   patch: {spec: {networkPolicy: null, etcd: {tls: {}}}}
+  expect: deny
+- name: the NetworkPolicy is removed while the members switch
+  old:
+    spec: {networkPolicy: {}, etcd: {tls: {}}}
+    status: {clusterID: cdf818194e3a8c32, peerTLS: Switching}
+  patch: {spec: {networkPolicy: null}}
+  expect: deny
+- name: the NetworkPolicy of an earlier release's closed Etcd is removed
+  old:
+    spec: {networkPolicy: {}, etcd: {tls: {}}}
+    status: {clusterID: cdf818194e3a8c32}
+  patch: {spec: {networkPolicy: null}}
   expect: allow
+- name: the NetworkPolicy is removed as an earlier release's peer port is closed
+  old:
+    spec: {networkPolicy: {}, etcd: {tls: {peers: false}}}
+    status: {clusterID: cdf818194e3a8c32}
+  patch: {spec: {networkPolicy: null, etcd: {tls: {peers: true}}}}
+  expect: deny

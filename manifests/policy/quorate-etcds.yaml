@@ -185,12 +185,14 @@ spec:
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
-      object.spec.?etcd.?tls.hasValue() || !variables.clients_switch_on_purpose__protocols[0].issuesClientTLS
-      || variables.clients_switch_on_purpose__protocols[1].issuesClientTLS || variables.clients_switch_on_purpose__protocols[1].hasOwnClientTLS
+      object.spec.?etcd.?tls.hasValue() || (variables.clients_switch_on_purpose__protocols[0].issuesClientTLS
+        // The default begins to apply when tls or peerTLS is removed, and ends when peerTLS is added.
+        ? variables.clients_switch_on_purpose__protocols[1].issuesClientTLS || variables.clients_switch_on_purpose__protocols[1].hasOwnClientTLS
+        : variables.clients_switch_on_purpose__protocols[0].hasOwnClientTLS || !variables.clients_switch_on_purpose__protocols[1].issuesClientTLS || oldObject.spec.?etcd.?tls.hasValue())
       )
-    message: 'Removing spec.etcd.tls is refused: the members keep TLS between each
-      other, so the Etcd would get the default, and lock out every client without
-      a certificate. To switch the clients to TLS, set spec.etcd.tls to {}. (clients-switch-on-purpose)'
+    message: 'This change is refused: it would switch the protocol of the client port,
+      and lock out the clients. Say which one they use. For TLS, set spec.etcd.tls
+      to {}. For plain HTTP, set spec.etcd.tls.clients to false. (clients-switch-on-purpose)'
     reason: Invalid
   - expression: |-
       variables.specEtcdAutoCompaction == null || (
@@ -261,13 +263,13 @@ spec:
   - expression: |-
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
       variables.open_etcd_exposed__mayBeOpen
-      || !(variables.open_etcd_exposed__admitsAnyClient[0] && variables.open_etcd_exposed__exposesService)
-        && (has(object.spec.networkPolicy) || !has(oldObject.spec.networkPolicy)
-          || !variables.open_etcd_exposed__admitsAnyClient[0] && variables.open_etcd_exposed__protocols[0].hasPeerTLS)
+      || !(variables.open_etcd_exposed__hasOpenClientPort && variables.open_etcd_exposed__exposesService)
+        && (has(object.spec.networkPolicy) || !has(oldObject.spec.networkPolicy) || !variables.open_etcd_exposed__hasOpenClientPort && variables.open_etcd_exposed__hasClosedPeerPort)
       )
     message: 'This change of spec.service or spec.networkPolicy is refused: the Etcd
-      is open, so more callers could read and overwrite every key. Set spec.etcd.tls
-      to {}. To accept that, set spec.etcd.insecure to true. (open-etcd-exposed)'
+      is open, so more callers could read and overwrite every key. First set spec.etcd.tls
+      to {}, and wait until the Etcd is Ready. To accept an open Etcd, set spec.etcd.insecure
+      to true. (open-etcd-exposed)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -804,6 +806,11 @@ spec:
       || object.spec.?service.?type == optional.of('LoadBalancer') && size(object.spec.service.?loadBalancerSourceRanges.orValue([])) == 0
         && size(oldObject.spec.?service.?loadBalancerSourceRanges.orValue([])) > 0
     name: open_etcd_exposed__exposesService
+  - expression: variables.open_etcd_exposed__admitsAnyClient[1]
+    name: open_etcd_exposed__hasOpenClientPort
+  - expression: variables.open_etcd_exposed__protocols[1].hasPeerTLS && oldObject.?status.?peerTLS.orValue('Enabled')
+      == 'Enabled'
+    name: open_etcd_exposed__hasClosedPeerPort
   - expression: |-
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)

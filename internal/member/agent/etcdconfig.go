@@ -64,6 +64,9 @@ func (c *Config) etcdConfig(id Identity, s start) ([]byte, error) {
 	if options == nil {
 		options = map[string]any{}
 	}
+	if c.awaitsPeerCertificate() {
+		delete(options, "peer-transport-security")
+	}
 	for option, value := range options {
 		if text, ok := value.(string); ok {
 			options[option] = strings.ReplaceAll(text, placeholder, id.Name)

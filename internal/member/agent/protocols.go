@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +17,13 @@ import (
 // CheckProtocolsFile is beside the configuration file while an Etcd adopts volumes. Only those know whether their members use TLS.
 const CheckProtocolsFile = "check-protocols"
 
-// ErrOtherProtocol means that the members on a disk would not reach each other with the configured protocol.
+// These are the contents of CheckProtocolsFile. A spec that names TLS decides the clients' protocol itself.
+const (
+	CheckPeerPort  = "peers"
+	CheckBothPorts = "peers,clients"
+)
+
+// ErrOtherProtocol means that the members on a disk, or their clients, do not use the configured protocol.
 var ErrOtherProtocol = errors.New("the volume's members use another protocol")
 
 // Protocols says which of a member's ports use TLS.
@@ -37,30 +44,48 @@ func isHTTPS(url string) bool { return strings.HasPrefix(url, "https://") }
 
 // checkProtocols passes a database that cannot be read. Its member then starts as the spec says, or with TLS.
 func (a *Agent) checkProtocols(ctx context.Context, c *Config, id Identity) error {
-	if _, err := os.Stat(filepath.Join(filepath.Dir(a.ConfigFile), CheckProtocolsFile)); err != nil {
+	ports, err := os.ReadFile(filepath.Join(filepath.Dir(a.ConfigFile), CheckProtocolsFile))
+	if err != nil {
 		return nil //nolint:nilerr // The file exists only during an adoption.
 	}
 	ctx, cancel := context.WithTimeout(ctx, witnessTimeout)
 	defer cancel()
 	stored, _ := a.Witnesses.Membership(ctx, c.DataDir)
-	if found := otherProtocols(stored.Members, id, c.ListensWithPeerTLS()); found != nil {
+	configured := Protocols{PeerTLS: c.ListensWithPeerTLS(), ClientTLS: c.TLS != nil}
+	if found := otherProtocols(stored.Members, id, configured, string(ports) == CheckBothPorts); found != nil {
 		return fmt.Errorf("%w: the controller will restart the pod with that protocol"+protocolsFormat,
 			ErrOtherProtocol, found.PeerTLS, found.ClientTLS)
 	}
 	return nil
 }
 
-// otherProtocols returns nil if each of the Etcd's own members has a peer URL with the configured protocol.
-func otherProtocols(members []tombstone.Member, id Identity, peerTLS bool) *Protocols {
+// otherProtocols returns nil if each of the Etcd's own members has a peer URL with the configured protocol, and if the clients
+// can keep theirs.
+func otherProtocols(members []tombstone.Member, id Identity, configured Protocols, comparesClients bool) *Protocols {
 	_, service, _ := strings.Cut(id.PeerURLs[0], id.Name+".")
+	found := configured
+	var clientURLs []string
 	for _, m := range members {
 		own := slices.DeleteFunc(slices.Clone(m.PeerURLs), func(u string) bool { return !strings.HasSuffix(u, "."+service) })
-		if len(own) > 0 && !slices.ContainsFunc(own, func(u string) bool { return isHTTPS(u) == peerTLS }) {
-			hasClientTLS := func(m tombstone.Member) bool { return slices.ContainsFunc(m.ClientURLs, isHTTPS) }
-			return &Protocols{PeerTLS: !peerTLS, ClientTLS: slices.ContainsFunc(members, hasClientTLS)}
+		if len(own) > 0 && !slices.ContainsFunc(own, func(u string) bool { return isHTTPS(u) == configured.PeerTLS }) {
+			found.PeerTLS = !configured.PeerTLS
 		}
+		clientURLs = append(clientURLs, m.ClientURLs...)
+	}
+	found.ClientTLS = slices.ContainsFunc(clientURLs, isHTTPS)
+	if found.PeerTLS != configured.PeerTLS || comparesClients && len(clientURLs) > 0 && found.ClientTLS != configured.ClientTLS {
+		return &found
 	}
 	return nil
+}
+
+// awaitsPeerCertificate reports whether this pod is from before TLS between members was added. etcd would exit for lack of the
+// files, although it needs none while the other members still have their HTTP URLs.
+func (c *Config) awaitsPeerCertificate() bool {
+	security, _ := c.Etcd["peer-transport-security"].(map[string]any)
+	file, _ := security["cert-file"].(string)
+	_, err := os.Stat(file)
+	return errors.Is(err, fs.ErrNotExist) && !c.ListensWithPeerTLS()
 }
 
 // parseProtocols reads the fields that end the text of ErrOtherProtocol. It returns nil for any other text.

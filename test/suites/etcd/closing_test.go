@@ -152,6 +152,29 @@ func TestAdoptedVolumesKeepTheirProtocol(t *testing.T) {
 	}
 }
 
+func TestAdoptedVolumesWithMixedProtocolsWait(t *testing.T) {
+	t.Parallel()
+	for detail, hasClientTLS := range map[string]bool{"only for their clients": true, "only between each other": false} {
+		t.Run(detail, func(t *testing.T) {
+			t.Parallel()
+			p := newPlant(t, 1, func(e *v1alpha1.Etcd) {
+				e.Spec.Etcd.Insecure, e.Spec.Etcd.TLS = true, &v1alpha1.ManagedTLS{Clients: new(hasClientTLS), Peers: new(!hasClientTLS)}
+			})
+			p.put("before")
+			id := p.get().Status.ClusterID
+			p.clear()
+			p.create(1, func(e *v1alpha1.Etcd) { e.Spec.Storage.AdoptClusterID = id })
+			p.blockedBy(v1alpha1.ErrTLSUndecided, detail)
+			p.change(p.commands()[1])
+			p.settled(1)
+			p.kept()
+			if got := p.get().Status.PeerTLS; got.ListensWithTLS() == hasClientTLS || (p.scheme() == "https") != hasClientTLS {
+				t.Errorf("status.peerTLS is %s, and clients use %s", got, p.scheme())
+			}
+		})
+	}
+}
+
 func TestRebuiltEtcdKeepsItsProtocol(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[v1alpha1.PeerTLSState]func(*v1alpha1.Etcd){

@@ -65,7 +65,10 @@ func ConfigMap(s *state.Observed, defragment *guard.Member) (*corev1.ConfigMap, 
 		configMap.Data[agent.JoinHoldFile] = hold
 	}
 	if err == nil && isAdopting(s) {
-		configMap.Data[agent.CheckProtocolsFile] = "true"
+		configMap.Data[agent.CheckProtocolsFile] = agent.CheckBothPorts
+		if render.SpecNamesTLS(s.Names) {
+			configMap.Data[agent.CheckProtocolsFile] = agent.CheckPeerPort
+		}
 	}
 	if names := OldDataToDelete(s.Etcd); err == nil && len(names) > 0 {
 		configMap.Data[agent.DeleteOldDataFile] = strings.Join(names, ",")

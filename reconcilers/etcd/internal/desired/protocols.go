@@ -14,7 +14,7 @@ import (
 )
 
 // PeerTLS returns status.peerTLS as far as it can be decided without a member list. It is empty while a snapshot has yet to
-// decide. If undecided is set, the spec has to say what happens to those protocols, and the state is the recorded one.
+// decide. If undecided is set, the spec has to say what happens to those protocols.
 func PeerTLS(s *state.Observed) (_ v1alpha1.PeerTLSState, undecided *agent.Protocols) {
 	n, recorded := s.Names, s.Etcd.Status.PeerTLS
 	if recorded == "" { // An earlier release has created the Etcd.
@@ -24,13 +24,12 @@ func PeerTLS(s *state.Observed) (_ v1alpha1.PeerTLSState, undecided *agent.Proto
 		return initialPeerTLS(s, recorded)
 	}
 	if found := adoptedProtocols(s); found != nil {
-		if !CanInherit(n, *found) {
+		if recorded = render.PeerTLSIf(found.PeerTLS); !CanInherit(n, *found) {
 			return recorded, found
 		}
-		recorded = render.PeerTLSIf(found.PeerTLS)
 	}
 	switch {
-	case hasGivenUpTLS(s), recorded == v1alpha1.PeerTLSPreparing && !asksForPeerTLS(n):
+	case isAdopting(s) && hasGivenUpTLS(s), recorded == v1alpha1.PeerTLSPreparing && !asksForPeerTLS(n):
 		return v1alpha1.PeerTLSDisabled, nil
 	case recorded == v1alpha1.PeerTLSDisabled && asksForPeerTLS(n) && !s.IsShared() && !s.HasSource():
 		return v1alpha1.PeerTLSPreparing, nil // Members of others would have no certificate.
@@ -38,7 +37,7 @@ func PeerTLS(s *state.Observed) (_ v1alpha1.PeerTLSState, undecided *agent.Proto
 	return recorded, nil
 }
 
-func asksForPeerTLS(n render.Names) bool { return n.SpecNamesTLS() && n.WantsPeerTLS() }
+func asksForPeerTLS(n render.Names) bool { return render.SpecNamesTLS(n) && render.WantsPeerTLS(n) }
 
 // runningPeerTLS is empty unless members may have started.
 func runningPeerTLS(s *state.Observed) v1alpha1.PeerTLSState {
@@ -55,8 +54,8 @@ func runningPeerTLS(s *state.Observed) v1alpha1.PeerTLSState {
 func initialPeerTLS(s *state.Observed, recorded v1alpha1.PeerTLSState) (_ v1alpha1.PeerTLSState, undecided *agent.Protocols) {
 	n, settings := s.Names, s.Names.Settings()
 	switch source := s.JoiningSource(); {
-	case n.SpecNamesTLS():
-		return render.PeerTLSIf(n.WantsPeerTLS()), nil
+	case render.SpecNamesTLS(n):
+		return render.PeerTLSIf(render.WantsPeerTLS(n)), nil
 	case source != nil:
 		found := agent.Protocols{ClientTLS: hasHTTPS(source.ClientEndpoints)}
 		found.PeerTLS = slices.ContainsFunc(source.Members, func(m v1alpha1.BootstrapMember) bool { return hasHTTPS(m.PeerURLs) })
@@ -82,14 +81,14 @@ func hasGivenUpTLS(s *state.Observed) bool {
 	lacksSecrets := slices.ContainsFunc(status.LastErrors, func(e v1alpha1.LastError) bool { return e.Code == v1alpha1.ErrWriteSecret })
 	isPrepared := func(pod corev1.Pod) bool { return diagnose.IsPrepared(&pod) }
 	hasStarted := status.Trusted != "" || len(status.Members) > 0 || slices.ContainsFunc(s.Pods, isPrepared)
-	return s.Names.Settings().Insecure && !s.Names.SpecNamesTLS() && lacksSecrets && !hasStarted &&
+	return s.Names.Settings().Insecure && !render.SpecNamesTLS(s.Names) && lacksSecrets && !hasStarted &&
 		status.ObservedGeneration != s.Etcd.Generation
 }
 
 // CanInherit reports whether an Etcd can continue with the peer protocol of earlier members. A spec that names no TLS gives clients
-// the same protocol as peers, which must neither lock the clients out, nor open their port without spec.etcd.insecure.
+// the same protocol as peers, which must neither lock the clients out, nor open their port.
 func CanInherit(n render.Names, earlier agent.Protocols) bool {
-	return n.SpecNamesTLS() || earlier.PeerTLS == earlier.ClientTLS || !earlier.PeerTLS && n.Settings().Insecure
+	return render.SpecNamesTLS(n) || earlier.PeerTLS == earlier.ClientTLS
 }
 
 // isAdopting reports whether the volumes of spec.storage.adoptClusterID have yet to form their cluster.

@@ -75,7 +75,14 @@ func TestPeerTLS(t *testing.T) {
 		"adopted volumes are closed":            {spec: adopts + ", etcd: {insecure: true}", status: open, volume: secure, want: "Enabled"},
 		"adopted open volumes are closed":       {spec: adopts + ", etcd: {tls: {}}", status: closed, volume: plain, want: "Preparing"},
 		"an adoption would open clients":        {spec: adopts, status: closed, volume: "[peerTLS=false clientTLS=true]", want: undecided},
-		"a volume after the adoption's start":   {spec: adopts, status: closed + ", members: [{id: a}]", volume: plain, want: "Enabled"},
+		"insecure does not open clients": {
+			spec: adopts + ", etcd: {insecure: true}", status: open, volume: "[peerTLS=false clientTLS=true]", want: undecided,
+		},
+		"insecure for a cluster that has data": {spec: "etcd: {insecure: true}", status: lacksSecrets + ", clusterID: a", want: "Enabled"},
+		"insecure for an adoption without Secrets": {
+			spec: adopts + ", etcd: {insecure: true}", status: lacksSecrets + ", clusterID: a", want: "Disabled",
+		},
+		"a volume after the adoption's start": {spec: adopts, status: closed + ", members: [{id: a}]", volume: plain, want: "Enabled"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := observedFrom(t, c.spec, c.status)
@@ -93,5 +100,14 @@ func TestPeerTLS(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+// While the status says Enabled, admission refuses the command that keeps such members as they are.
+func TestUndecidedAdoptionRecordsThePeersProtocol(t *testing.T) {
+	s := observedFrom(t, "storage: {adoptClusterID: a}", "clusterID: a, peerTLS: Enabled")
+	s.Pods = []corev1.Pod{podWithResult("ErrOtherProtocol: the reason [peerTLS=false clientTLS=true]\n")}
+	if got, undecided := PeerTLS(s); got != v1alpha1.PeerTLSDisabled || undecided == nil {
+		t.Errorf("got %q and %v, want Disabled and a question", got, undecided)
 	}
 }

@@ -36,7 +36,7 @@ func Open(n render.Names) (p v1alpha1.Problem) {
 			tls["clients"] = true
 		}
 	}
-	if !n.WantsPeerTLS() {
+	if !render.WantsPeerTLS(n) {
 		ports, tls["peers"] = append(ports, "peer port"), true
 		if settings.TLS == nil && tls["clients"] == nil {
 			tls["clients"] = false

@@ -110,7 +110,7 @@ func (c *Client) clientTLS(ctx context.Context) (*tls.Config, error) {
 func (c *Client) ClientSecret() render.TLSSecret {
 	n, wanted := c.State.Names, render.ClientSecret(c.State.Names)
 	if set := c.State.Set; set != nil {
-		if _, current, _ := render.TLSSecretsOf(&set.Spec.Template.Spec); n.ChangesIssuer("root", current, wanted) {
+		if _, current, _ := render.TLSSecretsOf(&set.Spec.Template.Spec); render.ChangesIssuer(n, "root", current, wanted) {
 			return current
 		}
 	}

@@ -97,7 +97,7 @@ func (n Names) PVC(ordinal int) string { return DataVolume + "-" + n.Pod(ordinal
 // Ordinal returns the ordinal of a member of this Etcd, given its name or its peer URL.
 func (n Names) Ordinal(member string) (ordinal int, own bool) {
 	for i := range MaxOrdinals {
-		if pod := n.Pod(i); member == pod || slices.Contains(slices.Concat(n.PodPeerURLs(pod), n.AdditionalPeerURLs(pod)), member) {
+		if pod := n.Pod(i); member == pod || slices.Contains(slices.Concat(PodPeerURLs(n, pod), n.AdditionalPeerURLs(pod)), member) {
 			return i, true
 		}
 	}
@@ -114,7 +114,7 @@ func (n Names) ClientsSecret() string  { return n.Etcd.Name + "-client-tls" }
 func (n Names) IssuedSecret(role string) string { return n.Etcd.Name + "-quorate-" + role }
 
 // ChangesIssuer reports whether one of two Secrets of a role is the IssuedSecret, and the other is the user's own.
-func (n Names) ChangesIssuer(role string, from, to TLSSecret) bool {
+func ChangesIssuer(n Names, role string, from, to TLSSecret) bool {
 	return from.Name != "" && to.Name != "" && (from.Name == n.IssuedSecret(role)) != (to.Name == n.IssuedSecret(role))
 }
 
@@ -163,7 +163,7 @@ func urlOf(scheme, host string, port int32) string {
 func (n Names) PeerURL(pod string) string { return urlOf(n.peerScheme(), n.Host(pod), n.peerPort()) }
 
 // PodPeerURLs returns the peer URLs that lead to a pod, without TLS and with it. Either one identifies the pod's member.
-func (n Names) PodPeerURLs(pod string) []string {
+func PodPeerURLs(n Names, pod string) []string {
 	return []string{urlOf(scheme(false), n.Host(pod), n.peerPort()), urlOf(scheme(true), n.Host(pod), n.peerPort())}
 }
 
@@ -171,7 +171,7 @@ func (n Names) PodPeerURLs(pod string) []string {
 // tries a member's URLs in turn. The members can then restart in any order, and at any time.
 func (n Names) PeerURLs(pod string) []string {
 	if state := n.PeerTLS(); state == v1alpha1.PeerTLSPreparing || state == v1alpha1.PeerTLSSwitching {
-		return n.PodPeerURLs(pod)
+		return PodPeerURLs(n, pod)
 	}
 	return []string{n.PeerURL(pod)}
 }
@@ -196,7 +196,7 @@ func (n Names) Slots(size int) []guard.Own {
 // Slot returns the name and the peer URLs that identify the member with this ordinal.
 func Slot(n Names, ordinal int) guard.Own {
 	name := n.Pod(ordinal)
-	return guard.Own{Ordinal: ordinal, Name: name, PeerURLs: n.PodPeerURLs(name)}
+	return guard.Own{Ordinal: ordinal, Name: name, PeerURLs: PodPeerURLs(n, name)}
 }
 
 // InitialMembers returns the members that form a new cluster of this size.

@@ -32,7 +32,7 @@ func (n Names) AdditionalPeerURLs(pod string) []string {
 
 // WithoutPeerURL returns the URLs other than PodPeerURLs, sorted.
 func (n Names) WithoutPeerURL(pod string, urls []string) []string {
-	own := n.PodPeerURLs(pod)
+	own := PodPeerURLs(n, pod)
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(urls))), func(u string) bool { return slices.Contains(own, u) })
 }
 

@@ -16,26 +16,26 @@ import (
 // PreparingAnnotation marks a pod whose member has the peer certificate, but listens without TLS.
 const PreparingAnnotation = "quorate.dev/preparing-peer-tls"
 
-func (n Names) spec() v1alpha1.EtcdConfig { return ptr.Deref(n.Etcd.Spec.Etcd, v1alpha1.EtcdConfig{}) }
+func specOf(n Names) v1alpha1.EtcdConfig { return ptr.Deref(n.Etcd.Spec.Etcd, v1alpha1.EtcdConfig{}) }
 
 // SpecNamesTLS reports whether the spec has tls, clientTLS or peerTLS.
-func (n Names) SpecNamesTLS() bool {
-	spec := n.spec()
+func SpecNamesTLS(n Names) bool {
+	spec := specOf(n)
 	return spec.TLS != nil || spec.ClientTLS != nil || spec.PeerTLS != nil
 }
 
 // ManagedTLS returns spec.etcd.tls, or nil. A spec that names no TLS has an empty one if the members use TLS between each other.
-func (n Names) ManagedTLS() *v1alpha1.ManagedTLS {
-	if !n.SpecNamesTLS() && n.Etcd.Status.PeerTLS.ListensWithTLS() {
+func ManagedTLS(n Names) *v1alpha1.ManagedTLS {
+	if !SpecNamesTLS(n) && n.Etcd.Status.PeerTLS.ListensWithTLS() {
 		return &v1alpha1.ManagedTLS{}
 	}
-	return n.spec().TLS
+	return specOf(n).TLS
 }
 
 // WantsPeerTLS reports whether the spec asks for TLS between members, which need not be in effect yet.
-func (n Names) WantsPeerTLS() bool {
-	managed := n.ManagedTLS()
-	return n.spec().PeerTLS != nil || managed != nil && ptr.Deref(managed.Peers, true)
+func WantsPeerTLS(n Names) bool {
+	managed := ManagedTLS(n)
+	return specOf(n).PeerTLS != nil || managed != nil && ptr.Deref(managed.Peers, true)
 }
 
 // PeerTLS returns status.peerTLS. Until that is recorded, the spec decides.
@@ -43,7 +43,7 @@ func (n Names) PeerTLS() v1alpha1.PeerTLSState {
 	if recorded := n.Etcd.Status.PeerTLS; recorded != "" {
 		return recorded
 	}
-	return PeerTLSIf(n.WantsPeerTLS())
+	return PeerTLSIf(WantsPeerTLS(n))
 }
 
 // PeerTLSIf returns Enabled or Disabled.
@@ -55,17 +55,17 @@ func PeerTLSIf(isEnabled bool) v1alpha1.PeerTLSState {
 }
 
 // HasManagedPeerTLS reports whether the controller issues the peer certificate.
-func (n Names) HasManagedPeerTLS() bool {
-	return n.PeerTLS() != v1alpha1.PeerTLSDisabled && n.spec().PeerTLS == nil
+func HasManagedPeerTLS(n Names) bool {
+	return n.PeerTLS() != v1alpha1.PeerTLSDisabled && specOf(n).PeerTLS == nil
 }
 
 // Settings returns spec.etcd as it is in effect. The version has no leading v. tls is set only if the controller issues
 // the certificates of the client port. clientTLS and peerTLS name the Secrets that the pods mount, whoever writes those.
 func (n Names) Settings() v1alpha1.EtcdConfig {
-	settings := n.spec()
+	settings := specOf(n)
 	settings.Version = strings.TrimPrefix(settings.Version, "v")
 	own := func(role string) v1alpha1.LocalRef { return v1alpha1.LocalRef{Name: n.IssuedSecret(role)} }
-	if settings.TLS = n.ManagedTLS(); settings.TLS != nil && ptr.Deref(settings.TLS.Clients, true) {
+	if settings.TLS = ManagedTLS(n); settings.TLS != nil && ptr.Deref(settings.TLS.Clients, true) {
 		settings.ClientTLS = &v1alpha1.ClientTLS{ServerSecretRef: own("server"), ClientSecretRef: own("root")}
 	} else {
 		settings.TLS = nil
@@ -73,7 +73,7 @@ func (n Names) Settings() v1alpha1.EtcdConfig {
 	switch {
 	case n.PeerTLS() == v1alpha1.PeerTLSDisabled:
 		settings.PeerTLS = nil
-	case n.HasManagedPeerTLS():
+	case HasManagedPeerTLS(n):
 		settings.PeerTLS = &v1alpha1.PeerTLS{SecretRef: own("peer")}
 	}
 	return settings

@@ -103,14 +103,14 @@ type trustCheck struct {
 // trustChecks lists who meets whom in a rolling update from a pod's Secrets to those of the spec.
 func trustChecks(n render.Names, pod *corev1.PodSpec) (checks []trustCheck) {
 	server, client, peer := render.TLSSecretsOf(pod)
-	if newServer, newClient := render.ServerSecret(n), render.ClientSecret(n); n.ChangesIssuer("server", server, newServer) {
+	if newServer, newClient := render.ServerSecret(n), render.ClientSecret(n); render.ChangesIssuer(n, "server", server, newServer) {
 		checks = append(checks, trustCheck{newServer, client, false, diagnose.ServerCertificate},
 			trustCheck{certificate: server, cas: newClient}, trustCheck{certificate: newServer, cas: newClient})
 		if n.Settings().ClientCertificates != v1alpha1.ClientCertificatesIgnored {
 			checks = append(checks, trustCheck{newClient, server, true, nil}, trustCheck{certificate: newClient, cas: newServer}, trustCheck{certificate: client, cas: newServer})
 		}
 	}
-	if newPeer := render.PeerSecret(n); n.ChangesIssuer("peer", peer, newPeer) && n.PeerTLS().ListensWithTLS() {
+	if newPeer := render.PeerSecret(n); render.ChangesIssuer(n, "peer", peer, newPeer) && n.PeerTLS().ListensWithTLS() {
 		checks = append(checks, trustCheck{newPeer, peer, true, diagnose.PeerCertificate}, trustCheck{certificate: peer, cas: newPeer})
 	}
 	return checks

@@ -13,11 +13,11 @@ import (
 func (r *Reconciler) RecordProtocols(ctx context.Context) error {
 	s := r.State
 	wanted, undecided := desired.PeerTLS(s)
-	if undecided != nil {
-		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrTLSUndecided, r.Out.Explain(diagnose.UndecidedTLS(s.Names, undecided)))
-		return state.ErrSkipToStatus
+	if err := r.Out.RecordPeerTLS(ctx, wanted); err != nil || undecided == nil {
+		return err
 	}
-	return r.Out.RecordPeerTLS(ctx, wanted)
+	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrTLSUndecided, r.Out.Explain(diagnose.UndecidedTLS(s.Names, undecided)))
+	return state.ErrSkipToStatus
 }
 
 // ReportAccess sets status.connection, and the condition Open.

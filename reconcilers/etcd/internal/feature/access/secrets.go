@@ -78,7 +78,7 @@ func (r *Reconciler) WriteSecrets(ctx context.Context) error {
 		errs = append(errs, r.writeUsersWithoutCertificates(ctx))
 	}
 	// Peers have their own CA. With a client's certificate, the peer port would bypass authentication.
-	if n.HasManagedPeerTLS() {
+	if render.HasManagedPeerTLS(n) {
 		peers := certificate{secret: render.PeerSecret(n).Name, subject: fixed(withAdditionalHosts(n, certs.Subject{DNSNames: memberNames(n)}))}
 		errs = append(errs, r.writeCertificates(ctx, n.PeerCASecret(), []certificate{peers}))
 	}
@@ -211,7 +211,7 @@ var rotationEvents = map[certs.Step]string{
 // The first certificate is the one that the members present.
 func (r *Reconciler) writeCertificates(ctx context.Context, caSecret string, wanted []certificate) error {
 	s := r.State
-	overlap := cmp.Or(ptr.Deref(s.Names.ManagedTLS(), v1alpha1.ManagedTLS{}).OverlapSeconds, defaultOverlapSeconds)
+	overlap := cmp.Or(ptr.Deref(render.ManagedTLS(s.Names), v1alpha1.ManagedTLS{}).OverlapSeconds, defaultOverlapSeconds)
 	issuer := certs.Issuer{
 		Name: caSecret, Now: s.Clock.Now(), Overlap: time.Duration(overlap) * time.Second,
 		IsLoaded: func(ca *x509.Certificate) bool { return strings.Contains(s.Etcd.Status.Trusted, observe.CAName(ca)) },

@@ -26,7 +26,7 @@ func (r *Reconciler) AddPeerTLS(ctx context.Context) error {
 	if s.View == nil || s.Replicas() == 0 {
 		return nil
 	}
-	if current == v1alpha1.PeerTLSDisabled && s.Names.WantsPeerTLS() {
+	if current == v1alpha1.PeerTLSDisabled && render.WantsPeerTLS(s.Names) {
 		r.failPeerURLs("TLS between members is not added while the cluster has members of others. Finish the migration first.")
 	}
 	if current == v1alpha1.PeerTLSPreparing || current == v1alpha1.PeerTLSSwitching {
@@ -68,7 +68,7 @@ func nextWithOutdatedURLs(s *state.Observed) int {
 func hasWantedURLs(s *state.Observed, ordinal int) bool {
 	m, _ := s.Member(ordinal)
 	name := s.Names.Pod(ordinal)
-	listed := slices.DeleteFunc(s.Names.PodPeerURLs(name), func(u string) bool { return !slices.Contains(m.PeerURLs, u) })
+	listed := slices.DeleteFunc(render.PodPeerURLs(s.Names, name), func(u string) bool { return !slices.Contains(m.PeerURLs, u) })
 	return slices.Equal(listed, s.Names.PeerURLs(name))
 }
 

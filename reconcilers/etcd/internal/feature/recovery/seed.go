@@ -244,7 +244,7 @@ func (r seeder) inheritProtocols(ctx context.Context) replacing.Result {
 		earlier = &agent.Protocols{}
 	}
 	switch {
-	case n.SpecNamesTLS():
+	case render.SpecNamesTLS(n):
 		return done
 	case earlier == nil || !desired.CanInherit(n, *earlier):
 		message := r.Out.Explain(diagnose.UndecidedTLS(n, earlier))
