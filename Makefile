@@ -191,7 +191,7 @@ test-policy: build ## Run the admission rules' test cases, with coverage and mut
 
 .PHONY: test-parity
 test-parity: ## Check that the CRD rules, the webhook and the policies agree on 200,000 generated updates
-	PARITY_PAIRS=$${PARITY_PAIRS:-200000} $(GO_TEST) -timeout 30m ./cel/parity
+	PARITY_PAIRS=$${PARITY_PAIRS:-200000} $(GO_TEST) -timeout 30m ./internal/testing/parity
 
 # Go would spend most of its time on shortening inputs that are new, not wrong.
 FUZZ := go test -run '^$$' -fuzztime $(FUZZTIME) -fuzzminimizetime 1x -fuzz

@@ -9,8 +9,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/quorate/quorate/guard/rejoin/internal/disktest"
 	"github.com/quorate/quorate/guard/rejoin/tombstone"
+	"github.com/quorate/quorate/internal/testing/disktest"
 )
 
 func TestChild(t *testing.T) {

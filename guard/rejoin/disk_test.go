@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/quorate/quorate/guard/rejoin/internal/disktest"
+	"github.com/quorate/quorate/internal/testing/disktest"
 )
 
 // segmentBytes makes the segments of these tests small: some entries each.

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testing/fakeapi"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // externalShelf is a shelf for an ExternalEtcdBackup, whose cluster is at revision 50 of the history "current".

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testing/fakeapi"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // neverDue is the creation time of a backup whose first snapshot is not due during a test.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestPrepareACompressedSnapshot(t *testing.T) {

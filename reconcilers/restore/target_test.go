@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func (b *bench) restoreTo(target v1alpha1.RestoreTarget) {

@@ -11,8 +11,8 @@ import (
 	"filippo.io/age"
 
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // storesCompressed adds a newer snapshot to a store world. Unlike a sample's metadata, the result has a digest.

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/backup/standalone"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestDelete(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // encryptAsTalos encrypts a value with the key in the cluster's bundle.

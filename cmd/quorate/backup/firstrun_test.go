@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/standalone"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestStoreAsAFileURL(t *testing.T) {

@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestImportWaitsForTheListing(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 	"github.com/quorate/quorate/internal/testing/workertest"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // storesNewer adds a snapshot of the cluster of newStoreWorld, and returns its metadata.

@@ -11,8 +11,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/quorate/quorate/guard/rejoin/internal/disktest"
 	"github.com/quorate/quorate/guard/rejoin/witness"
+	"github.com/quorate/quorate/internal/testing/disktest"
 )
 
 const other, me witness.ID = 0xb, 0xa

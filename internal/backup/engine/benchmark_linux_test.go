@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/testing/memorystore"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // largestMetadata returns that of an Etcd with a full origin, of a Talos cluster and of an external one, all with long names.

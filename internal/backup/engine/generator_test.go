@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
 	"github.com/quorate/quorate/internal/testing/memorystore"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // history is what the generator knows of a cluster between two restores.

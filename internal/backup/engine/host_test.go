@@ -19,10 +19,10 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/snapshot/timeline"
 	"github.com/quorate/quorate/internal/testing/memorystore"
+	"github.com/quorate/quorate/internal/testing/sample"
 	"github.com/quorate/quorate/internal/testing/workertest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestDataSurvivesAMassDeletionAndAWeekOfHourlySnapshots(t *testing.T) {

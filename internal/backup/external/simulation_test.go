@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/testing/memorystore"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // rareHistories are seeds with incidents that the first ones lack.

@@ -25,8 +25,8 @@ import (
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/staged"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 const testQuota = 64 << 20

@@ -7,10 +7,10 @@ import (
 
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // newSaver returns a Saver whose store has the first part of a safety snapshot, and the name of that.

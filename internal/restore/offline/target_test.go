@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // The revision starts above all recorded ones, whatever is restored.

@@ -25,10 +25,10 @@ import (
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/internal/testing/sample"
 	"github.com/quorate/quorate/internal/testing/workertest"
 )
 

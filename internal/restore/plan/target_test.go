@@ -11,9 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestPlanOfATarget(t *testing.T) {

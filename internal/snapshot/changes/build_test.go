@@ -19,9 +19,9 @@ import (
 
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestReplayAndRewindGiveTheSnapshotOfThatRevision(t *testing.T) {

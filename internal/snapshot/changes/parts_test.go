@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // inParts stores a snapshot of revision 9 as one of revision 4 and two segments.

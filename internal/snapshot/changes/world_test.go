@@ -15,9 +15,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/sample"
 	"github.com/quorate/quorate/internal/testing/workertest"
 )
 

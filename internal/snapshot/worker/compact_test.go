@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
 
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 func TestCompactEqualsEtcd(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // This fails if a new version of etcdutl writes records that Restore does not carry over.

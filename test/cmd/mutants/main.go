@@ -120,8 +120,7 @@ func findMutants(root fs.FS, folders []string) ([]mutant, error) {
 	var all []mutant
 	for _, folder := range folders {
 		err := fs.WalkDir(root, path.Clean(folder), func(file string, _ fs.DirEntry, err error) error {
-			// Packages such as disktest only serve tests.
-			if err != nil || path.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") || strings.HasSuffix(path.Dir(file), "test") {
+			if err != nil || path.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "internal/testing/") {
 				return err
 			}
 			source, err := fs.ReadFile(root, file)

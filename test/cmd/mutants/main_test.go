@@ -23,8 +23,8 @@ func TestMutantsOf(t *testing.T) {
 
 func TestOnlyTheChosenFoldersAreMutated(t *testing.T) {
 	file := &fstest.MapFile{Data: []byte("package p\n\nfunc f() { f() }\n")}
-	root := fstest.MapFS{"chosen/p.go": file, "chosen/p_test.go": file, "chosen/disktest/p.go": file, "other/p.go": file}
-	if got, err := findMutants(root, []string{"./chosen/"}); err != nil || len(got) != 1 || got[0].file != "chosen/p.go" {
+	root := fstest.MapFS{"chosen/p.go": file, "chosen/p_test.go": file, "internal/testing/p.go": file, "other/p.go": file}
+	if got, err := findMutants(root, []string{"./chosen/", "internal"}); err != nil || len(got) != 1 || got[0].file != "chosen/p.go" {
 		t.Errorf("got %v, %v, want one mutant of chosen/p.go", got, err)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/store/storetest"
+	"github.com/quorate/quorate/internal/testing/storetest"
 )
 
 // The contract, against a server that is another process.

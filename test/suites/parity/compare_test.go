@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/parity"
+	"github.com/quorate/quorate/internal/testing/parity"
 )
 
 // compare has the comparison of the runs in process judge by what was recorded.

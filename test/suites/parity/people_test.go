@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/cel/parity"
+	"github.com/quorate/quorate/internal/testing/parity"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/world"
 )

@@ -12,8 +12,8 @@ import (
 	"testing/fstest"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/parity"
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/internal/testing/parity"
 )
 
 type object = map[string]any

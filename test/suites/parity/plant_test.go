@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/parity"
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/testing/parity"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/world"
 )

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/parity"
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/testing/parity"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/test/harness/world"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/parity"
+	"github.com/quorate/quorate/internal/testing/parity"
 	"github.com/quorate/quorate/test/harness/world"
 )
 

@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/parity"
+	"github.com/quorate/quorate/internal/testing/parity"
 	"github.com/quorate/quorate/test/harness/world"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/parity"
+	"github.com/quorate/quorate/internal/testing/parity"
 )
 
 // trial is a pair at the API server: the request's objects are as the server has

@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // The cluster of a mixed prefix has created one key in each hour, and the last one an hour ago. testdata/mixed simulates it.

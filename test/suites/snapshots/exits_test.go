@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/testing/sample"
 )
 
 // The file is compressed, so that the command needs a plain copy. Its output is more than a pipe holds.

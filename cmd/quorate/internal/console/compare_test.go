@@ -30,9 +30,9 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/diff"
-	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/internal/testing/sample"
 	"github.com/quorate/quorate/internal/testing/workertest"
 )
 
