@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -192,14 +193,55 @@ func TestLastPodKeepsTheMembersFromBeingStopped(t *testing.T) {
 }
 
 func TestVolumeThatIsNotRetainedKeepsTheMembersRunning(t *testing.T) {
-	for err, want := range map[error]replacing.Verdict{
-		nil: replacing.Done, context.DeadlineExceeded: replacing.Errored, apierrors.NewBadRequest("a policy"): replacing.Failed,
+	refusal := apierrors.NewBadRequest("a policy")
+	for name, c := range map[string]struct {
+		replicas        int32
+		call, retention error
+		want            replacing.Verdict
+	}{
+		"retained":                    {1, nil, nil, replacing.Done},
+		"the call fails":              {1, context.DeadlineExceeded, nil, replacing.Errored},
+		"the retention times out":     {1, nil, context.DeadlineExceeded, replacing.Errored},
+		"the retention is refused":    {1, nil, refusal, replacing.Failed},
+		"refused after the stop":      {0, nil, refusal, replacing.Done},
+		"a call fails after the stop": {0, context.DeadlineExceeded, nil, replacing.Errored},
 	} {
-		j := newJob(1)
-		j.Out.Status.Recovery = &v1alpha1.Recovery{}
-		j.KeepVolumes, j.RetentionError = func(context.Context) error { return nil }, func() error { return err }
-		if got := (members{j}).keepVolumes(t.Context()); got.Verdict != want {
-			t.Errorf("%v: got %+v", err, got)
+		j, kept := newJob(3), []int{}
+		j.State.Set.Spec.Replicas, j.Out.Status.Recovery = &c.replicas, &v1alpha1.Recovery{Abandoned: []string{"main-2"}}
+		j.KeepVolumes, j.RetentionError = func(context.Context) error { return c.call }, func() error { return c.retention }
+		j.KeepForAWeek = func(_ context.Context, ordinal int) error {
+			kept = append(kept, ordinal)
+			return nil
+		}
+		if got := j.take(t.Context(), replacing.Decision{Action: replacing.KeepVolumes}); got.Verdict != c.want || !slices.Equal(kept, []int{2}) {
+			t.Errorf("%s: got %+v, and kept the volumes of ordinals %v", name, got, kept)
+		}
+	}
+}
+
+func TestActionWhoseStatusWriteFailsIsNotDone(t *testing.T) {
+	api := interceptor.NewClient(nil, interceptor.Funcs{
+		Get: func(_ context.Context, _ client.WithWatch, key client.ObjectKey, _ client.Object, _ ...client.GetOption) error {
+			return apierrors.NewNotFound(corev1.Resource("pods"), key.Name)
+		},
+		SubResourcePatch: func(context.Context, client.Client, string, client.Object, client.Patch, ...client.SubResourcePatchOption) error {
+			return context.DeadlineExceeded
+		},
+	})
+	for name, action := range map[string]replacing.Action{
+		"RecordDeadline": replacing.RecordDeadline, "ClearDeadline": replacing.ClearDeadline, "WithdrawRequest": replacing.WithdrawRequest,
+		"RecordStopping": replacing.RecordStopping, "ReturnToPending": replacing.ReturnToPending, "RecordSeeding": replacing.RecordSeeding,
+		"Commit": replacing.Commit, "Complete": replacing.Complete, "Pause": replacing.Pause, "ClearRecovery": replacing.ClearRecovery,
+	} {
+		j := newJob(3)
+		j.Out.Status.Recovery, j.Out.Status.SnapshotRequest = &v1alpha1.Recovery{}, &v1alpha1.SnapshotRequest{}
+		j.operation.Status.WriteStop, j.built, j.chosen = &v1alpha1.WriteStop{}, &seed.Result{ClusterID: 0xc2}, nil
+		options := cycle.Options{Client: api, Clock: j.State.Clock, Events: &events.FakeRecorder{}}
+		j.Out.Frame, j.Live = cycle.New(j.State.Etcd, options), api
+		j.Operations = &Operations{NewFrame: func(op *v1alpha1.EtcdOperation) cycle.Frame[*v1alpha1.EtcdOperation] { return cycle.New(op, options) }}
+		got := j.take(t.Context(), replacing.Decision{Action: action})
+		if got.Verdict != replacing.Errored || !errors.Is(got.Err, context.DeadlineExceeded) {
+			t.Errorf("%s: got %+v", name, got)
 		}
 	}
 }
