@@ -15,7 +15,7 @@ import (
 const DefaultGroup = "quorate.dev"
 
 // PolicyFile is the settings file of a rule folder. Load takes the fields group,
-// match and shared from it; the rest belongs to the policy suite.
+// match, shared and folders from it; the rest belongs to the policy suite.
 const PolicyFile = "policy.yaml"
 
 // ErrNoRules says that a folder holds no rule file: nothing would be refused.

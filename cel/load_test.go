@@ -45,6 +45,17 @@ func errorText(err error) string {
 	return err.Error()
 }
 
+func TestLoadReadsOnlyTheListedSubdirectories(t *testing.T) {
+	files := rulesIn(map[string]string{"policy.yaml": "folders: [listed]", "listed/b-rule.yaml": goodRule, "apart/c-rule.yaml": goodRule})
+	c, err := Load(files, "rules")
+	if err != nil || len(c.Rules) != 1 || c.Rules[0].File != "rules/listed/b-rule.yaml" {
+		t.Fatalf("got %+v and the error %v, want only the listed rule", c, err)
+	}
+	files["rules/policy.yaml"].Data = []byte("folders: [listed, misspelt]")
+	_, err = Load(files, "rules")
+	wantText(t, errorText(err), "list rule directory rules: open rules/misspelt: file does not exist")
+}
+
 func TestLoadSortsRulesAndLeavesOtherFilesOut(t *testing.T) {
 	c, err := Load(rulesIn(map[string]string{
 		"b-rule.yaml":      goodRule,

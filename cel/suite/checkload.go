@@ -63,7 +63,8 @@ func (c *checker) isGiven(m manifest) bool { return slices.ContainsFunc(c.given,
 // isLeftOut reports whether a file could have rules that were not read. A path can name a single
 // file of a directory, and a folder takes only the CRDs from its directory crds.
 func (c *checker) isLeftOut(file string, folders []*Folder) bool {
-	if !isYAML(file) || yamlfile.RoleOf(c.fsys, file) == yamlfile.Cases || slices.ContainsFunc(folders, func(f *Folder) bool { return f.Dir == path.Dir(file) }) {
+	isItsFolder := func(f *Folder) bool { return f.Dir == yamlfile.FolderOf(c.fsys, path.Dir(file)) }
+	if !isYAML(file) || yamlfile.RoleOf(c.fsys, file) == yamlfile.Cases || slices.ContainsFunc(folders, isItsFolder) {
 		return false
 	}
 	manifests, err := readManifests(c.fsys, file)
@@ -95,7 +96,7 @@ func (c *checker) loadPath(pattern string) (folders []*Folder, unread []string, 
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the rules: %w", err)
 	}
-	for _, dir := range dirs {
+	for _, dir := range foldersOf(c.fsys, dirs) {
 		c.notePassedOver(dir)
 		if f, problem := LoadFolder(c.fsys, dir); problem == nil {
 			folders = append(folders, f)
@@ -111,13 +112,23 @@ func (c *checker) loadPath(pattern string) (folders []*Folder, unread []string, 
 
 func hasNoRules(dir string) bool { return isDotted(dir) || dir == "testdata" }
 
-// RuleDirectories expands DIR/... into the directories that can have rules. Any other path stands for itself.
+// RuleDirectories expands DIR/... into the folders that can have rules. Any other path stands for its own folder.
 func RuleDirectories(fsys fs.FS, pattern string) ([]string, error) {
 	if _, isRecursive := cutRecursion(pattern); !isRecursive {
-		return []string{pattern}, nil
+		return foldersOf(fsys, []string{pattern}), nil
 	}
 	dirs, _, err := directories(fsys, pattern, hasNoRules)
-	return dirs, err
+	return foldersOf(fsys, dirs), err
+}
+
+// foldersOf returns the folders that the directories belong to, each once.
+func foldersOf(fsys fs.FS, dirs []string) (folders []string) {
+	for _, dir := range dirs {
+		if folder := yamlfile.FolderOf(fsys, dir); !slices.Contains(folders, folder) {
+			folders = append(folders, folder)
+		}
+	}
+	return folders
 }
 
 // loadFile reads one file of manifests as if it were a folder.

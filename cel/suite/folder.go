@@ -45,6 +45,7 @@ func LoadFolder(fsys fs.FS, dir string) (*Folder, error) {
 // LoadFolderWith is LoadFolder with CRDs from elsewhere; nil means those that
 // policy.yaml names.
 func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResourceDefinition) (*Folder, error) {
+	dir = yamlfile.FolderOf(fsys, dir)
 	f := &Folder{Dir: dir}
 	var err error
 	if f.Policy, f.source, err = readPolicy(fsys, dir); err != nil {

@@ -63,10 +63,22 @@ func find(fsys fs.FS, p string, found map[string]*Target) error {
 		return fmt.Errorf("find rules: %w", err)
 	}
 	if info.IsDir() {
-		found[p] = &Target{Dir: p}
-		return nil
+		return addDirectory(fsys, p, found)
 	}
 	return addFile(fsys, p, found)
+}
+
+// addDirectory adds a whole folder, or the cases in one of the subdirectories that a folder lists.
+func addDirectory(fsys fs.FS, dir string, found map[string]*Target) error {
+	if yamlfile.FolderOf(fsys, dir) == dir {
+		found[dir] = &Target{Dir: dir}
+		return nil
+	}
+	files, err := yamlfile.List(fsys, dir)
+	for _, file := range files[yamlfile.Cases] {
+		err = errors.Join(err, addFile(fsys, file, found))
+	}
+	return err
 }
 
 // cutRecursion returns the clean path without a final /..., and whether it had one.
@@ -87,7 +99,7 @@ func addFile(fsys fs.FS, p string, found map[string]*Target) error {
 	if _, err := fs.Stat(fsys, p); err != nil {
 		return fmt.Errorf("find the rule's test cases: %w", err)
 	}
-	dir := path.Dir(p)
+	dir := yamlfile.FolderOf(fsys, path.Dir(p))
 	switch t, ok := found[dir]; {
 	case !ok:
 		found[dir] = &Target{Dir: dir, Files: []string{p}}
@@ -98,23 +110,23 @@ func addFile(fsys fs.FS, p string, found map[string]*Target) error {
 }
 
 func findBelow(fsys fs.FS, root, pattern string, found map[string]*Target) error {
-	count := 0
+	var dirs []string
 	err := fs.WalkDir(fsys, root, func(p string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case d.IsDir() && p != root && hidden(d.Name()):
 			return fs.SkipDir
-		case !d.IsDir() && marksFolder(fsys, p):
-			count++
-			found[path.Dir(p)] = &Target{Dir: path.Dir(p)}
+		case !d.IsDir() && !slices.Contains(dirs, path.Dir(p)) && marksFolder(fsys, p):
+			dirs = append(dirs, path.Dir(p))
+			return addDirectory(fsys, path.Dir(p), found)
 		}
 		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("search %s: %w", pattern, err)
 	}
-	if count == 0 {
+	if len(dirs) == 0 {
 		return fmt.Errorf("%w: %s has no %s and no *%s next to a rule file", ErrNoFolder, pattern, cel.PolicyFile, caseSuffix)
 	}
 	return nil

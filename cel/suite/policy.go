@@ -25,6 +25,8 @@ type Policy struct {
 	Match *cel.Match `json:"match,omitempty"`
 	// Shared names the file with the variables that several rules read.
 	Shared string `json:"shared,omitempty"`
+	// Folders are the subdirectories whose rules and cases belong to this folder.
+	Folders []string `json:"folders,omitempty"`
 }
 
 // Equivalent is a mutant that a person has proved to change nothing.

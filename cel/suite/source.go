@@ -99,8 +99,10 @@ var (
 func locate(fsys fs.FS, at Position, problem string) Position {
 	steps := splitPath(leadingField.FindString(problem))
 	if match := namedRule.FindStringSubmatch(problem); match != nil {
-		if file, ok := yamlfile.Find(fsys, path.Join(at.File, match[1]), yamlfile.Rule); ok {
-			at.File = file
+		for _, dir := range yamlfile.Dirs(fsys, at.File) {
+			if file, ok := yamlfile.Find(fsys, path.Join(dir, match[1]), yamlfile.Rule); ok {
+				at.File = file
+			}
 		}
 		switch variable := namedVariable.FindStringSubmatch(problem); {
 		case yamlfile.Stem(path.Base(at.File)) != match[1]:

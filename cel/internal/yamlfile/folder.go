@@ -110,20 +110,43 @@ func SettingsOf(fsys fs.FS, dir string) string {
 	return file
 }
 
-// List returns the files of a folder by their roles, sorted.
-func List(fsys fs.FS, dir string) (map[Role][]string, error) {
-	entries, err := fs.ReadDir(fsys, dir)
-	files := map[Role][]string{}
-	for _, entry := range entries {
-		if entry.IsDir() {
-			continue
-		}
-		file := path.Join(dir, entry.Name())
-		role := RoleOf(fsys, file)
-		if role == Settings && file != SettingsOf(fsys, dir) {
-			role = Other
-		}
-		files[role] = append(files[role], file)
+// Dirs returns the directories that have a folder's files: its own, and the subdirectories that its settings list under folders.
+func Dirs(fsys fs.FS, dir string) []string {
+	data, _ := fs.ReadFile(fsys, SettingsOf(fsys, dir)) // Loading the settings reports why they cannot be read.
+	dirs := []string{dir}
+	for _, name := range Field(First(data), "folders").Content {
+		dirs = append(dirs, path.Join(dir, name.Value))
 	}
-	return files, err
+	return dirs
+}
+
+// FolderOf returns the folder that a directory's files belong to: the parent if its settings list the directory, or else dir itself.
+func FolderOf(fsys fs.FS, dir string) string {
+	if clean := path.Clean(dir); slices.Contains(Dirs(fsys, path.Dir(clean))[1:], clean) {
+		return path.Dir(clean)
+	}
+	return dir
+}
+
+// List returns the files of a folder by their roles, sorted within each of its Dirs.
+func List(fsys fs.FS, folder string) (map[Role][]string, error) {
+	files := map[Role][]string{}
+	for _, dir := range Dirs(fsys, folder) {
+		entries, err := fs.ReadDir(fsys, dir)
+		if err != nil {
+			return files, err
+		}
+		for _, entry := range entries {
+			if entry.IsDir() {
+				continue
+			}
+			file := path.Join(dir, entry.Name())
+			role := RoleOf(fsys, file)
+			if role == Settings && file != SettingsOf(fsys, folder) {
+				role = Other
+			}
+			files[role] = append(files[role], file)
+		}
+	}
+	return files, nil
 }
