@@ -1,5 +1,5 @@
 // Package rules holds the product's rule files, each with its cases beside it.
-// A rule's name is its file's name; nothing else about a rule stands elsewhere.
+// A rule's name is its file's name. policy.yaml lists the folders, and what the rules in each protect.
 package rules
 
 import "embed"
@@ -9,7 +9,7 @@ const Components = "components"
 
 // FS holds the rule files, the cases and the suite's settings.
 //
-//go:embed *.yaml components/*.yaml
+//go:embed *.yaml */*.yaml
 var FS embed.FS
 
 // Samples holds AdmissionRules for users to adapt, as samples/NAME.yaml and samples/NAME_test.yaml.

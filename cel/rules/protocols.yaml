@@ -1,4 +1,4 @@
-# The TLS that an Etcd has, for the rules of this folder. A spec without tls, clientTLS and peerTLS gets it from the status.
+# The TLS that an Etcd has, for the rules in the folders of policy.yaml. A spec without tls, clientTLS and peerTLS gets it from the status.
 variables:
 # Whether such a spec means an empty tls. An Etcd that an earlier release has formed has no status.peerTLS at first.
 - name: hasDefaultTLS

@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,6 +22,16 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
+// findRule returns the path of a built-in rule's file, without its ending.
+func findRule(t *testing.T, id string) string {
+	t.Helper()
+	files, err := fs.Glob(os.DirFS(root), "cel/rules/*/"+id+".yaml")
+	if len(files) != 1 {
+		t.Fatalf("the rule %s has the files %q, want one (%v)", id, files, err)
+	}
+	return strings.TrimSuffix(files[0], ".yaml")
+}
+
 // readmeBlocks returns the README's code blocks in one language, of which there must be some.
 func readmeBlocks(t *testing.T, language string) []Block {
 	t.Helper()
@@ -38,7 +49,7 @@ func TestREADMERefusalsAreThoseOfTheRulesCases(t *testing.T) {
 			t.Errorf("this block does not end with a refusal, so no test checks its output:\n%s", block.Text)
 			continue
 		}
-		field, message, rule := refusal[1], refusal[2], "cel/rules/"+refusal[3]
+		field, message, rule := refusal[1], refusal[2], findRule(t, refusal[3])
 		if !strings.Contains(readFile(t, rule+".yaml"), "\nfieldPath: ."+field+"\n") {
 			t.Errorf("%s.yaml does not have the fieldPath .%s", rule, field)
 		}

@@ -39,7 +39,7 @@ func TestInvalidOptions(t *testing.T) {
 func TestRulesAndManualListTheSupportedOptions(t *testing.T) {
 	names := slices.Sorted(maps.Keys(supportedOptions))
 	pattern := []string{"'^(" + strings.Join(names, "|") + ")$'"}
-	for file, parts := range map[string][]string{"cel/rules/option-supported.yaml": pattern, "cel/rules/option-value.yaml": pattern, "docs/etcd/options.md": names} {
+	for file, parts := range map[string][]string{"cel/rules/settings/option-supported.yaml": pattern, "cel/rules/settings/option-value.yaml": pattern, "docs/etcd/options.md": names} {
 		content, err := os.ReadFile("../../../../" + file)
 		for _, part := range parts {
 			if !strings.Contains(string(content), part) {
