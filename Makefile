@@ -1,4 +1,4 @@
-# What people and CI do with this repository. `make help` lists it.
+# What people and CI do with this repository. `make help` lists the main targets, and test/README.md the others.
 
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
@@ -50,14 +50,14 @@ CONDITION := manifests/chart/files/condition.cel
 REFERENCE := $(patsubst %,docs/reference/%.md,api cli metrics rules)
 GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy manifests/components $(CONDITION) $(REFERENCE)
 
-##@ Start here
+# --- Start here
 
 .PHONY: demo
 demo: control-plane ## Show admission refusals on a real API server, then scale a real etcd cluster
 	@$(call demo,demo)
 
 .PHONY: test
-test: tools test-rules ## Run go test -short ./..., the rules' cases, and admission and a scale-in at a real API server
+test: tools test-rules ## Run the quick tests: go test -short, the rules' cases, and a scale-in at a real API server
 	@$(RUN_TESTS) quick
 
 .PHONY: build
@@ -67,7 +67,7 @@ build: ## Build bin/quorate, bin/quorate-guard and bin/quorate-guard-reader (sta
 	@ln -sf quorate bin/kubectl-quorate
 
 .PHONY: generate
-generate: ## Generate deep copy functions, CRDs, policies and the reference pages, and render the chart into manifests/
+generate: ## Generate the deep copy functions, CRDs, policies, manifests and reference pages
 	@mkdir -p $(OUT)/api/v1alpha1 $(OUT)/docs/reference
 	@rm -rf $(OUT)/bin/crd-base
 	go tool controller-gen object paths=./api/v1alpha1 output:object:dir=$(OUT)/api/v1alpha1
@@ -85,32 +85,32 @@ generate: ## Generate deep copy functions, CRDs, policies and the reference page
 .PHONY: verify
 verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows ## Check generated files, formatting, modules, vet, lint and workflows
 
-##@ More demos (a demo fails if a result is not as expected)
+# --- More demos (a demo fails if a result is not as expected)
 
 .PHONY: demo-talos
-demo-talos: control-plane ## Replace a control plane node of a simulated Talos cluster with real etcd members
+demo-talos: control-plane
 	@$(call demo,demo-talos)
 
 .PHONY: demo-nodes
-demo-nodes: control-plane ## Install on real nodes, scale an Etcd, and survive a node failure (Linux, root)
+demo-nodes: control-plane
 	@$(call demo,demo-nodes)
 
 .PHONY: demo-recovery
-demo-recovery: control-plane ## Destroy two of three volumes on real nodes, and recover quorum with one command (Linux, root)
+demo-recovery: control-plane
 	@$(call demo,demo-nodes) -recovery
 
 .PHONY: demo-restore
-demo-restore: tools ## Restore a simulated Talos cluster from a snapshot, with Quorate running inside it
+demo-restore: tools
 	@$(call demo,demo-restore)
 
 .PHONY: up
 up: control-plane ## Run a local cluster with Quorate until interrupted, and print commands to try
 	@$(call demo,up)
 
-##@ Build
+# --- Build
 
 .PHONY: tools
-tools: control-plane ## Install the test tools: a control plane, etcd 3.5 to 3.7, an object store and Helm
+tools: control-plane
 	@$(TOOLS) --etcd all >/dev/null
 	@$(TOOLS) --etcd all --wrapped >/dev/null
 	@$(TOOLS) --s3 >/dev/null
@@ -135,34 +135,38 @@ image: ## Build the image and the manifests for this machine's architecture into
 	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release' --platforms linux/$$(go env GOARCH)
 
 .PHONY: release
-release: ## Build all release artifacts into bin/release: images, CLI archives, chart, krew manifest and checksums
+release: ## Build the images, CLI archives, chart, krew manifest and checksums into bin/release
 	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release' --platforms '$(PLATFORMS)'
 
 .PHONY: screenshots
-screenshots: tools ## Capture the console's pages into bin/screenshots, and update those in the docs (needs chromium and npm)
+screenshots: tools
 	@mkdir -p bin/screenshots docs/operate/console
 	cd test && QUORATE_BROWSER=require QUORATE_SCREENSHOTS='$(CURDIR)/bin/screenshots' $(GO_TEST) -count=1 -timeout 30m \
 		-run '^Test(Pages|Changes|Console)$$' ./suites/console ./suites/talosrestore
 	cd bin/screenshots && cp clusters.png cluster.png scale.png plan.png operation.png ../../docs/operate/console
 
-##@ Test (test/README.md explains the tiers)
+# --- Test (test/README.md explains the tiers)
 
 .PHONY: test-ci
-test-ci: tools-nodes tools-azurite ## Run what CI adds to make test: slow unit tests, and end-to-end tests, also on real nodes (Linux, root)
+test-ci: tools-nodes tools-azurite ## Run what CI adds to make test: slow unit tests and end-to-end tests (Linux, root)
 	@$(RUN_TESTS) ci
 
+.PHONY: test-changed
+test-changed: $(if $(PLAN),,tools) ## Run the long suites that your changes since BASE (default origin/main) need; PLAN=1 only prints them
+	@$(RUN_TESTS) $(if $(PLAN),plan,changed) '$(or $(BASE),origin/main)'
+
 .PHONY: test-all
-test-all test-results test-crash: export QUORATE_NODES ?= require
-test-all test-results test-crash: export QUORATE_BROWSER ?= require
-test-all: tools ## Run every slice that has not passed yet, which takes hours; SLICE='NAME NAME' or SLICE=PartOfName runs those slices
+test-all test-changed test-results test-crash: export QUORATE_NODES ?= require
+test-all test-changed test-results test-crash: export QUORATE_BROWSER ?= require
+test-all: tools ## Run every slice that has not passed yet, which takes hours; SLICE=PartOfName runs only those
 	@$(RUN_TESTS) all $(SLICE)
 
 .PHONY: test-results
-test-results: ## Print the commit, the result and the minutes of each slice of test-all
+test-results:
 	@$(RUN_TESTS) results
 
 .PHONY: test-slices
-test-slices: ## List the slices of test-all
+test-slices:
 	@$(RUN_TESTS) list
 
 .PHONY: test-rotation
@@ -173,7 +177,7 @@ test-rotation: tools
 test-suite: tools ## Run all tiers of some packages, except tests that have their own slice: SUITE=test/suites/etcd
 	@$(RUN_TESTS) suite $(SUITE)
 
-##@ Individual test suites
+# --- Individual test suites
 
 .PHONY: test-unit
 test-unit: ## Run the main module's unit tests, without a cluster
@@ -190,14 +194,14 @@ test-policy: build ## Run the admission rules' test cases, with coverage and mut
 	bin/quorate policy test --coverage --mutate ./cel/rules/...
 
 .PHONY: test-parity
-test-parity: ## Check that the CRD rules, the webhook and the policies agree on 200,000 generated updates
+test-parity:
 	PARITY_PAIRS=$${PARITY_PAIRS:-200000} $(GO_TEST) -timeout 30m ./internal/testing/parity
 
 # Go would spend most of its time on shortening inputs that are new, not wrong.
 FUZZ := go test -run '^$$' -fuzztime $(FUZZTIME) -fuzzminimizetime 1x -fuzz
 
 .PHONY: test-fuzz
-test-fuzz: ## Fuzz the webhook's request handling and its rules, each for FUZZTIME (default 12000x)
+test-fuzz:
 	@echo '== fuzz: hostile admission reviews, $(FUZZTIME) twice'
 	$(FUZZ) '^FuzzHandler$$' ./webhooks
 	$(FUZZ) '^FuzzProduct$$' ./webhooks
@@ -205,62 +209,55 @@ test-fuzz: ## Fuzz the webhook's request handling and its rules, each for FUZZTI
 # Without root or a package that nodes need, these tests say what is missing and pass.
 # With QUORATE_NODES=require they fail.
 .PHONY: test-nodes
-test-nodes: ## Test common tasks on real nodes with containerd, kubelet, kube-proxy and DNS (Linux, root)
+test-nodes:
 	cd test && go test -count=1 -v -timeout 60m ./suites/realnodes
 
 .PHONY: test-talos
-test-talos: ## Test removals, backups and restores on real Talos nodes (Linux, root; the first run compiles Talos)
+test-talos:
 	cd test && QUORATE_NODES=require go test -count=1 -v -timeout 120m ./suites/realtalos
 
 .PHONY: test-upgrade
-test-upgrade: ## Test upgrades from each release, the move from kubectl to Helm, and the installation guide on real nodes
+test-upgrade:
 	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 180m -run 'Upgrade|Helm|Manual' ./suites/realnodes
 
 # `make soak SOAK_FOR=10m QUORATE_CHAOS_SEED=1` repeats a run, and for how long.
 SOAK_FOR ?= 1h
 
 .PHONY: soak
-soak: tools ## Change an Etcd at random for SOAK_FOR (default 1h) while killing members, the manager and the API server
+soak: tools
 	@echo '== soak: chaos for $(SOAK_FOR)'
 	cd test && QUORATE_CHAOS_FOR=$(SOAK_FOR) go test -count=1 -v -timeout 0 -run '^TestChaos$$' ./suites/chaos
 
 .PHONY: test-oldest test-newest
 test-oldest: export QUORATE_TEST_KUBERNETES := $(OLDEST)
 test-newest: export QUORATE_TEST_KUBERNETES := $(NEWEST)
-test-oldest: ## Run the admission and smoke tests on the oldest supported Kubernetes version
-test-newest: ## Run the same tests on the newest supported Kubernetes version, which may need to be compiled
 test-oldest test-newest: tools
 	cd test && $(GO_TEST) -count=1 -timeout 30m ./harness/cluster ./suites/admission ./suites/parity
 	cd test && $(GO_TEST) -count=1 -timeout 30m -run '^Test(LeaderGoesLast|SelfLeave|LiveRestore)$$' \
 		./suites/etcd ./suites/talosmachine ./suites/talosrestore
 
-STORE_TARGETS := test-minio test-garage test-seaweedfs test-ceph
-STORE_TESTS   := Contract|ConditionOfAnUpload|SignedLinks|ObjectsAreLocked|OldVersionsComeBack|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
+STORE_TESTS := Contract|ConditionOfAnUpload|SignedLinks|ObjectsAreLocked|OldVersionsComeBack|EncryptionByTheStore|CephWithObjectLock|FoldersAreApart|DownloadGoesOn|DownloadOfAnObjectThatChanges|SweepKeepsARunningUpload
 
-.PHONY: $(STORE_TARGETS)
-test-minio: ## Test the store's contract, backups and restores against MinIO, with Object Lock and encryption (needs micromamba)
-test-garage: ## Run the same tests against Garage, which has no conditional writes (needs micromamba)
-test-seaweedfs: ## Run the same tests against SeaweedFS (needs micromamba)
-test-ceph: ## Run the same tests against Ceph's radosgw (needs Debian and python3)
-$(STORE_TARGETS): test-%: tools
+.PHONY: test-minio test-garage test-seaweedfs test-ceph
+test-minio test-garage test-seaweedfs test-ceph: test-%: tools
 	@$(TOOLS) --store $* >/dev/null
 	cd test && QUORATE_TEST_STORE=$* $(GO_TEST) -count=1 -p 1 -timeout 20m -run '^Test($(STORE_TESTS)|RestoreToATime|LiveRestore)$$' \
 		./harness/s3 ./suites/etcd ./suites/talosrestore
 
 .PHONY: test-crash
-test-crash: tools ## Crash the controllers before and after each call during scale-ins, upgrades, repairs, recoveries, machine removals and restores
+test-crash: tools
 	@$(RUN_TESTS) all CrashMatrix
 
 .PHONY: test-upkeep
-test-upkeep: ## Test etcd upgrades from 3.5 to 3.7, a downgrade, defragmentation and volume expansion on real nodes, and measure write pauses
+test-upkeep:
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 40m -run Upkeep ./suites/realnodes
 
 .PHONY: test-outages
-test-outages: tools test-disk-sets ## Check that short outages need no recovery (100, plus 4 on real nodes), and the choice of survivor in 1,000 disk sets
+test-outages: tools test-disk-sets
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./suites/etcd ./suites/realnodes
 
 .PHONY: test-model
-test-model: tools ## Compare backups and restores with a model, in new random histories (QUORATE_MODEL_FOR=1h)
+test-model: tools
 	cd test && go test -count=1 -v -timeout 0 -run TestNewSeeds ./suites/model
 
 .PHONY: test-disk-sets
@@ -268,29 +265,29 @@ test-disk-sets:
 	QUORATE_DISK_SETS=1000 $(GO_TEST) -count=1 -timeout 30m ./internal/member/seed
 
 .PHONY: test-histories
-test-histories: ## Check what backups choose and prune in 10,000 simulated histories with lost disks, copies and wrong clocks
+test-histories:
 	go test -c -o bin/histories.test ./internal/backup/external
 	@# Short processes, one for each core, take a third of the time that one process takes.
 	cd internal/backup/external && seq 1 200 10000 | xargs -n 1 -P "$$(getconf _NPROCESSORS_ONLN)" sh -c \
 		'QUORATE_HISTORIES=$$0-$$(($$0 + 199)) "$(CURDIR)/bin/histories.test" -test.timeout 10m -test.run "^TestSimulatedHistories$$"'
 
 .PHONY: test-race
-test-race: ## Run the main module's tests with the race detector (needs a C compiler)
+test-race:
 	CGO_ENABLED=1 go test -race -skip '$(SKIP_WITH_RACE)' ./...
 
 # These measure memory, of which the race detector needs several times as much.
 SKIP_WITH_RACE = ^Test(Memory|LimitOfMemory)$$
 
 .PHONY: test-race-backup
-test-race-backup: ## Run the tests of the backup's packages with the race detector (needs a C compiler)
+test-race-backup:
 	CGO_ENABLED=1 go test -race -timeout 60m -skip '$(SKIP_WITH_RACE)' ./reconcilers/backup ./internal/backup/... ./internal/snapshot/...
 
 .PHONY: bench-segments
-bench-segments: ## Compare a store of 50,000 segments with one of 200,000, and measure the memory of four such backups
+bench-segments:
 	QUORATE_BENCH_SEGMENTS=1 go test -count=1 -v -timeout 60m -run '^TestSegmentsBenchmark$$' ./internal/snapshot/changes
 
 .PHONY: bench-snapshots
-bench-snapshots: ## Compare a store of 2,500 snapshots with one of 10,000, and measure the memory of six such backups
+bench-snapshots:
 	QUORATE_BENCH_SNAPSHOTS=1 go test -count=1 -v -timeout 20m -run '^TestSnapshotsBenchmark$$' ./internal/backup/engine
 
 .PHONY: bench
@@ -298,15 +295,15 @@ bench: export QUORATE_TEST_KUBERNETES ?= $(NEWEST)
 bench: ## Run the benchmarks against alternatives and write bin/bench.json; ONLY=regexp runs a subset
 	cd test/benchmarks/runner && ONLY='$(ONLY)' go run .
 
-##@ Checks
+# --- Checks
 
 .PHONY: checklist
-checklist: ## List each behaviour in docs/development/behaviours.md with its tests and their tiers
+checklist:
 	@$(call command,checklist)
 
 .PHONY: mutants
 mutants: export GOGC := 400
-mutants: ## Test COUNT (default 20) random mutants of FOLDERS (default guard webhooks reconcilers); SEED=N repeats a selection
+mutants:
 	@$(call command,mutants) -count '$(or $(COUNT),20)' -seed '$(or $(SEED),0)' $(FOLDERS)
 
 # VULNDB names the database: https://vuln.go.dev, a mirror or a folder (file://). The default is a pinned copy, which
@@ -315,7 +312,7 @@ VULNDB ?=
 PINNED_VULNDB := golang.org/x/vulndb@v0.0.0-20261105234957-e22db6528018
 
 .PHONY: vulnerabilities
-vulnerabilities: build ## Scan the binaries against a pinned Go vulnerability database, or VULNDB=https://vuln.go.dev
+vulnerabilities: build
 	@set -e; database='$(VULNDB)'; \
 	if [ -z "$$database" ]; then \
 		go mod download $(PINNED_VULNDB); \
@@ -367,7 +364,7 @@ verify-lint:
 verify-workflows:
 	@dir=$$($(TOOLS) --actionlint) && "$$dir/actionlint" -shellcheck= -pyflakes= .github/workflows/*.yaml
 
-##@ Other
+# --- Other
 
 .PHONY: clean
 clean: ## Remove build output, except the control plane
@@ -375,6 +372,5 @@ clean: ## Remove build output, except the control plane
 
 .PHONY: help
 help: ## Show this list
-	@awk 'BEGIN { FS = ":.*## " } \
-		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
-		/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@printf '\ntest/README.md lists the other targets: more demos, single test suites, benchmarks and checks.\n'

@@ -42,5 +42,5 @@ func (p *Plan) Covers(s Slice, file string) bool {
 		return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(dir, "test/benchmarks/") })
 	}
 	// What File says about the slice is in its key.
-	return file != File && !strings.HasPrefix(file, ".github/")
+	return file != File && file != ChangesFile && !strings.HasPrefix(file, ".github/")
 }

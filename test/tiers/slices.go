@@ -26,7 +26,7 @@ type Job struct {
 	Tests []string
 }
 
-// Slice is a part of make test-all. It has either jobs or a make target.
+// Slice is a part of make test-all, or a suite. It has either jobs or a make target.
 type Slice struct {
 	// Name is unique, has no spaces, and does not depend on which other tests exist.
 	Name    string
@@ -37,6 +37,16 @@ type Slice struct {
 	Parallel int
 	// Shards, if set, is the number of processes that share the cases of the only job.
 	Shards int
+
+	isSuite bool
+}
+
+// Command returns the command that runs only this slice.
+func (s Slice) Command() string {
+	if s.isSuite {
+		return "make test-suite SUITE=" + s.Name
+	}
+	return "make test-all SLICE=" + s.Name
 }
 
 func (s Slice) String() string {
@@ -73,15 +83,39 @@ func (p *Plan) Jobs(tier Tier) []Job {
 	return jobs
 }
 
-// Suite returns the job that runs all tests of the package at dir, except those that have a
-// slice of their own.
-func (p *Plan) Suite(dir string) (Job, error) {
+// Suite returns a slice with one job, which runs all tests of the package at dir, except those that have a slice of their own.
+func (p *Plan) Suite(dir string) (Slice, error) {
 	for _, pkg := range p.packages {
-		if tests := append(pkg.testsIn(Quick, CI), pkg.sharedLongTests()...); pkg.Path == dir && len(tests) > 0 {
-			return pkg.job(tests), nil
+		if pkg.Path == dir && len(pkg.suiteTests()) > 0 {
+			return pkg.suite(), nil
 		}
 	}
-	return Job{}, fmt.Errorf("%s is not a package with tests: see %s", dir, File)
+	return Slice{}, fmt.Errorf("%s is not a package with tests: see %s", dir, File)
+}
+
+func (p testPackage) suiteTests() []string {
+	return append(p.testsIn(Quick, CI), p.sharedLongTests()...)
+}
+
+func (p testPackage) suite() Slice {
+	return Slice{Name: p.Path, Minutes: max(p.Minutes, 1), Jobs: []Job{p.job(p.suiteTests())}, isSuite: true}
+}
+
+// Choose returns, for each word, the slice with that name, or else those that have the word in their names.
+func Choose(all []Slice, words []string) (chosen []Slice, _ error) {
+	for _, word := range words {
+		isName := slices.ContainsFunc(all, func(s Slice) bool { return s.Name == word })
+		before := len(chosen)
+		for _, s := range all {
+			if s.Name == word || !isName && strings.Contains(s.Name, word) {
+				chosen = append(chosen, s)
+			}
+		}
+		if len(chosen) == before {
+			return nil, fmt.Errorf("there is no slice %q: give a name or a part of one (make test-slices lists them)", word)
+		}
+	}
+	return chosen, nil
 }
 
 // Slices returns the slices of make test-all, which together run every test once in full: the quick
@@ -100,8 +134,12 @@ func (p *Plan) Slices() []Slice {
 	return all
 }
 
+func (p testPackage) slicePrefix() string {
+	return strings.TrimPrefix(strings.TrimPrefix(p.Path, "test/"), "suites/") + "/"
+}
+
 func (p testPackage) longSlices() []Slice {
-	tests, prefix := p.sharedLongTests(), strings.TrimPrefix(strings.TrimPrefix(p.Path, "test/"), "suites/")+"/"
+	tests, prefix := p.sharedLongTests(), p.slicePrefix()
 	parts := make([][]string, int(math.Ceil(p.Minutes/sliceMinutes)))
 	for _, test := range tests {
 		i := partOf(test, len(parts))
@@ -114,6 +152,12 @@ func (p testPackage) longSlices() []Slice {
 			all = append(all, Slice{Name: fmt.Sprint(prefix, "part-", i+1), Minutes: minutes, Jobs: []Job{p.job(part)}})
 		}
 	}
+	return append(all, p.separateSlices()...)
+}
+
+// separateSlices returns the slices of the tests that the package's suite leaves out.
+func (p testPackage) separateSlices() (all []Slice) {
+	prefix := p.slicePrefix()
 	for _, test := range slices.Sorted(maps.Keys(p.Alone)) {
 		all = append(all, Slice{Name: prefix + test, Minutes: p.Alone[test], Jobs: []Job{p.job([]string{test})}, Parallel: p.Parallel[test]})
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -71,8 +72,8 @@ func TestSlices(t *testing.T) {
 	if !slices.Equal(rotation, want) {
 		t.Errorf("CI rotates through slices %v, want %v", rotation, want)
 	}
-	if job, err := plan.Suite("test/suite"); err != nil || fmt.Sprint(job.Tests) != "[TestA TestB TestC TestD TestF]" {
-		t.Errorf("the suite is %v, %v; want every test but the matrix", job, err)
+	if suite, err := plan.Suite("test/suite"); err != nil || fmt.Sprint(suite.Jobs[0].Tests) != "[TestA TestB TestC TestD TestF]" {
+		t.Errorf("the suite is %v, %v; want every test but the matrix", suite, err)
 	}
 	for test, want := range map[string]Tier{"TestA": Quick, "TestB": CI, "TestC": Long, "TestMatrix": Long, "": Quick} {
 		if got := plan.Tier("test/suite", test); got != want {
@@ -141,6 +142,15 @@ func TestLoadErrors(t *testing.T) {
 				t.Errorf("error is %v, want %q in it", err, c.want)
 			}
 		})
+	}
+}
+
+func TestChoose(t *testing.T) {
+	all := []Slice{{Name: "etcd/part-1"}, {Name: "etcd/part-12"}, {Name: "etcd/TestMatrix"}}
+	for word, want := range map[string][]Slice{"etcd/part-1": all[:1], "part-": all[:2], "Matrix": all[2:], "talos": nil} {
+		if chosen, err := Choose(all, []string{word}); !reflect.DeepEqual(chosen, want) || (err != nil) != (want == nil) {
+			t.Errorf("%s: got %v, %v; want %v", word, chosen, err, want)
+		}
 	}
 }
 

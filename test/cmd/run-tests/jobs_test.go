@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -26,15 +25,6 @@ func TestRunJob(t *testing.T) {
 		err := runJob(t.Context(), tiers.Job{Module: module, Packages: []string{"./"}, Tests: []string{test}}, nil, &lineWriter{out: &events})
 		if (err != nil) != fails || strings.Count(events.String(), `"Action":"run"`) != 1 {
 			t.Errorf("%s: error %v, events:\n%s", test, err, &events)
-		}
-	}
-}
-
-func TestChooseSlices(t *testing.T) {
-	all := []tiers.Slice{{Name: "etcd/part-1"}, {Name: "etcd/part-12"}, {Name: "etcd/TestMatrix"}}
-	for word, want := range map[string][]tiers.Slice{"etcd/part-1": all[:1], "part-": all[:2], "Matrix": all[2:], "talos": nil} {
-		if chosen, err := chooseSlices(all, []string{word}); !reflect.DeepEqual(chosen, want) || (err != nil) != (want == nil) {
-			t.Errorf("%s: got %v, %v; want %v", word, chosen, err, want)
 		}
 	}
 }

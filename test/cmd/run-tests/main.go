@@ -21,6 +21,8 @@ var errUsage = errors.New(`usage:
   run-tests quick          run the quick tier
   run-tests ci             run the CI tier
   run-tests all [WORD...]  run and record the slices that have not passed yet, or those with these names or parts of names
+  run-tests changed BASE   run and record the long tests that the changes since this commit need
+  run-tests plan BASE      print those tests, and run none
   run-tests results        print the recorded results
   run-tests rotate COUNT   run the short slice of the long tier whose turn it is at this commit count
   run-tests suite DIR...   run these packages, except tests that have a slice of their own
@@ -50,6 +52,12 @@ func run(ctx context.Context, args []string) error {
 		return runJobs(ctx, command, plan.Jobs(tiers.CI))
 	case command == "all":
 		return runAll(ctx, journal{".", plan}, args)
+	case (command == "changed" || command == "plan") && len(args) == 1:
+		needed, err := journal{".", plan}.planChanged(ctx, os.Stdout, args[0])
+		if err != nil || command == "plan" || len(needed) == 0 {
+			return err
+		}
+		return runPending(ctx, journal{".", plan}, needed)
 	case command == "results" && len(args) == 0:
 		return journal{".", plan}.print(ctx, os.Stdout, plan.Slices())
 	case command == "rotate" && len(args) == 1:
@@ -60,11 +68,13 @@ func run(ctx context.Context, args []string) error {
 		}
 		return runSlices(ctx, []tiers.Slice{rotation[int(count)%len(rotation)]}, runSlice)
 	case command == "suite" && len(args) > 0:
-		jobs := make([]tiers.Job, len(args))
-		for i, dir := range args {
-			if jobs[i], err = plan.Suite(strings.Trim(dir, "./")); err != nil {
+		var jobs []tiers.Job
+		for _, dir := range args {
+			suite, err := plan.Suite(strings.Trim(dir, "./"))
+			if err != nil {
 				return err
 			}
+			jobs = append(jobs, suite.Jobs...)
 		}
 		return runJobs(ctx, command, jobs)
 	case command == "list" && len(args) == 0:
@@ -75,18 +85,28 @@ func run(ctx context.Context, args []string) error {
 }
 
 func runAll(ctx context.Context, j journal, words []string) error {
-	shown, err := chooseSlices(j.plan.Slices(), words)
+	if len(words) == 0 {
+		return runPending(ctx, j, j.plan.Slices())
+	}
+	chosen, err := tiers.Choose(j.plan.Slices(), words)
 	if err != nil {
 		return err
 	}
-	chosen := shown
-	if len(words) == 0 {
-		if chosen, err = j.pending(ctx, shown); err != nil {
-			return err
-		}
-		fmt.Printf("== %d of %d slices have passed already, as %s records\n", len(shown)-len(chosen), len(shown), resultsFile)
+	return runRecorded(ctx, j, chosen, chosen)
+}
+
+// runPending leaves out the slices that have a pass that counts.
+func runPending(ctx context.Context, j journal, all []tiers.Slice) error {
+	pending, err := j.pending(ctx, all)
+	if err != nil {
+		return err
 	}
-	err = runSlices(ctx, chosen, func(ctx context.Context, s tiers.Slice) error { return j.record(ctx, s, runSlice) })
+	fmt.Printf("== %d of %d slices have passed already, as %s records\n", len(all)-len(pending), len(all), resultsFile)
+	return runRecorded(ctx, j, pending, all)
+}
+
+func runRecorded(ctx context.Context, j journal, chosen, shown []tiers.Slice) error {
+	err := runSlices(ctx, chosen, func(ctx context.Context, s tiers.Slice) error { return j.record(ctx, s, runSlice) })
 	return errors.Join(err, j.print(context.WithoutCancel(ctx), os.Stdout, shown))
 }
 
@@ -101,28 +121,6 @@ func listSlices(plan *tiers.Plan) {
 	}
 }
 
-// chooseSlices returns, for each word, the slice with that name, or else those that have the word in their names.
-// It returns all slices if no word is given.
-func chooseSlices(all []tiers.Slice, words []string) ([]tiers.Slice, error) {
-	if len(words) == 0 {
-		return all, nil
-	}
-	var chosen []tiers.Slice
-	for _, word := range words {
-		isName := slices.ContainsFunc(all, func(s tiers.Slice) bool { return s.Name == word })
-		before := len(chosen)
-		for _, s := range all {
-			if s.Name == word || !isName && strings.Contains(s.Name, word) {
-				chosen = append(chosen, s)
-			}
-		}
-		if len(chosen) == before {
-			return nil, fmt.Errorf("there is no slice %q: give a name or a part of one (make test-slices lists them)", word)
-		}
-	}
-	return chosen, nil
-}
-
 // runSlices goes on after a failure, so that a run of hours reports every one.
 func runSlices(ctx context.Context, chosen []tiers.Slice, run func(context.Context, tiers.Slice) error) error {
 	var errs []error
@@ -130,7 +128,7 @@ func runSlices(ctx context.Context, chosen []tiers.Slice, run func(context.Conte
 		if ctx.Err() != nil {
 			break
 		}
-		repeat := "make test-all SLICE=" + s.Name
+		repeat := s.Command()
 		fmt.Printf("== %s. To repeat it: %s\n", s, repeat)
 		if err := run(ctx, s); err != nil {
 			errs = append(errs, fmt.Errorf("%s failed (to repeat it: %s): %w", s, repeat, err))
