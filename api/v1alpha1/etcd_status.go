@@ -55,9 +55,9 @@ type EtcdStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
 	LastErrors []LastError `json:"lastErrors,omitempty"`
-	// problems has the cause, the risk and the steps of messages in conditions,
-	// lastErrors and lastOperation, at most 16. A message without an entry is
-	// complete in itself.
+	// problems has the identity, the severity and the parts of the messages in
+	// conditions, lastErrors and lastOperation, at most 16. A message without an
+	// entry is complete in itself.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16

@@ -1,8 +1,45 @@
 package v1alpha1
 
-// Problem has the parts of a message, so that a program can present them
-// without parsing the message.
+// ProblemSeverity says how urgently a problem needs a person.
+// +kubebuilder:validation:Enum=Critical;Warning;Info
+type ProblemSeverity string
+
+// The severities of a problem.
+const (
+	// SeverityCritical means that the cluster accepts no writes.
+	SeverityCritical ProblemSeverity = "Critical"
+	// SeverityWarning means that a person should check the problem.
+	SeverityWarning ProblemSeverity = "Warning"
+	// SeverityInfo means that work is in progress, and needs nobody.
+	SeverityInfo ProblemSeverity = "Info"
+)
+
+// Problem is something that is wrong or in progress. It has the parts of a
+// message, so that a program can present them without parsing the message.
 type Problem struct {
+	// id identifies the problem within one object. It is usually an error code,
+	// the type of a warning condition, or the reason of any other condition.
+	// Entries with the same id describe the same problem in different words.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	ID string `json:"id,omitempty"`
+	// severity is Critical if the cluster accepts no writes, Warning if a person
+	// should check the problem, and Info for work in progress.
+	// +optional
+	Severity ProblemSeverity `json:"severity,omitempty"`
+	// conditions are the types of the conditions that have this message.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=20
+	// +kubebuilder:validation:items:MaxLength=316
+	Conditions []string `json:"conditions,omitempty"`
+	// code is that of the entry of an Etcd's lastErrors that has this message.
+	// +optional
+	Code ErrorCode `json:"code,omitempty"`
+	// lastOperation is true if an Etcd's lastOperation has this message for the
+	// work in progress.
+	// +optional
+	LastOperation bool `json:"lastOperation,omitempty"`
 	// message is the text with which the conditions and the rest of the status
 	// report this problem. It joins the other fields.
 	// +required

@@ -137,8 +137,8 @@ type TalosClusterStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	// problems has the cause, the risk and the steps of messages in conditions,
-	// at most 16. A message without an entry is complete in itself.
+	// problems has the identity, the severity and the parts of the messages in
+	// conditions, at most 16. A message without an entry is complete in itself.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16

@@ -2275,24 +2275,51 @@ spec:
                 type: string
               problems:
                 description: |-
-                  problems has the cause, the risk and the steps of messages in conditions,
-                  lastErrors and lastOperation, at most 16. A message without an entry is
-                  complete in itself.
+                  problems has the identity, the severity and the parts of the messages in
+                  conditions, lastErrors and lastOperation, at most 16. A message without an
+                  entry is complete in itself.
                 items:
                   description: |-
-                    Problem has the parts of a message, so that a program can present them
-                    without parsing the message.
+                    Problem is something that is wrong or in progress. It has the parts of a
+                    message, so that a program can present them without parsing the message.
                   properties:
                     cause:
                       description: cause says briefly what is wrong.
                       maxLength: 4096
                       type: string
+                    code:
+                      description: code is that of the entry of an Etcd's lastErrors
+                        that has this message.
+                      maxLength: 63
+                      pattern: ^ERR_[A-Z0-9]+(_[A-Z0-9]+)*$
+                      type: string
+                    conditions:
+                      description: conditions are the types of the conditions that
+                        have this message.
+                      items:
+                        maxLength: 316
+                        type: string
+                      maxItems: 20
+                      type: array
+                      x-kubernetes-list-type: atomic
                     detail:
                       description: |-
                         detail is the evidence for the cause, such as what Kubernetes reports about
                         each pod.
                       maxLength: 4096
                       type: string
+                    id:
+                      description: |-
+                        id identifies the problem within one object. It is usually an error code,
+                        the type of a warning condition, or the reason of any other condition.
+                        Entries with the same id describe the same problem in different words.
+                      maxLength: 1024
+                      type: string
+                    lastOperation:
+                      description: |-
+                        lastOperation is true if an Etcd's lastOperation has this message for the
+                        work in progress.
+                      type: boolean
                     message:
                       description: |-
                         message is the text with which the conditions and the rest of the status
@@ -2303,6 +2330,15 @@ spec:
                       description: risk says what fails, or can be lost, while the
                         problem lasts.
                       maxLength: 4096
+                      type: string
+                    severity:
+                      description: |-
+                        severity is Critical if the cluster accepts no writes, Warning if a person
+                        should check the problem, and Info for work in progress.
+                      enum:
+                      - Critical
+                      - Warning
+                      - Info
                       type: string
                     steps:
                       description: |-
