@@ -1,6 +1,7 @@
 package cel
 
 import (
+	"cmp"
 	"context"
 
 	"k8s.io/apiserver/pkg/authorization/authorizer"
@@ -33,46 +34,28 @@ type Bypass struct {
 	Object string `json:"object,omitempty"`
 }
 
-// passes reports whether the request passes a rule that has just been evaluated, and notes a bypass. Exceptions are looked up
-// only for a rule that does not hold, so they cost other requests nothing, and count as used only where they were needed.
-func (v *gateVars) passes(rule *Rule, f Finding, holds bool) bool {
-	overridden := v.overridden
-	v.overridden = ""
-	if holds {
-		if overridden != "" {
-			v.bypasses = append(v.bypasses, Bypass{Type: ByOverride, Rule: rule.ID, Object: overridden})
-		}
-		return true
-	}
-	exception := rule.ExceptionFor(v.request)
-	if exception != nil {
-		v.bypasses = append(v.bypasses, Bypass{Type: ByException, Rule: rule.ID, Message: warningOf(f, rule.ID), Exception: exception})
-	}
-	return exception != nil
-}
-
-// forgetUnneededOverride evaluates an AdmissionRule that holds again, as if the user lacked the verb override. Such a rule may check the
-// verb first, whereas a built-in rule checks it only if nothing else admits the request.
-func (v *gateVars) forgetUnneededOverride(ctx context.Context, rule *CompiledRule) {
+// neededOverride reports whether a rule holds only because the user has the verb override. A rule may check the verb before
+// anything else, so it is evaluated again as if the user lacked it.
+func (v *gateVars) neededOverride(ctx context.Context, g *gateRule) bool {
 	if v.overridden == "" {
-		return
+		return false
 	}
-	v.lacksOverride = true
-	if _, holds := rule.judge(ctx, v); holds {
-		v.overridden = ""
-	}
-	v.lacksOverride = false
+	v.lacksOverride, v.values = true, nil
+	_, holds := g.judge(ctx, v, newBudget())
+	v.lacksOverride, v.values = false, nil
+	return !holds
 }
 
-// overrideWatcher notes that a rule has asked for the verb override, and that the user has it.
-type overrideWatcher struct{ vars *gateVars }
+// accessWatcher notes a check that fails, and that a rule was told that the user has the verb override.
+type accessWatcher struct{ vars *gateVars }
 
-func (w overrideWatcher) Authorize(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+func (w accessWatcher) Authorize(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 	isOverride := a.GetVerb() == v1alpha1.VerbOverride && a.GetUser().GetName() == w.vars.request.User.Username
 	if isOverride && w.vars.lacksOverride {
 		return authorizer.DecisionNoOpinion, "", nil
 	}
 	decision, reason, err := w.vars.request.Authorizer.Authorize(ctx, a)
+	w.vars.accessErr = cmp.Or(w.vars.accessErr, err)
 	if decision == authorizer.DecisionAllow && isOverride {
 		w.vars.overridden = a.GetResource()
 		if name := a.GetName(); name != "" {

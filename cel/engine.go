@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 // EngineRule is the rule ID of findings that are about the request or the engine
@@ -16,11 +18,13 @@ const EngineRule = "engine"
 
 // Engine judges requests as the webhook does: by the rules in the generated CRDs,
 // with the API server's own meaning and texts, and by the rules that only the
-// webhook can judge. It is immutable and safe for concurrent use.
+// webhook can judge. It is immutable and safe for concurrent use. The zero Engine has no rules.
 type Engine struct {
 	group     string
 	order     map[string]int
 	resources map[string]*resourceRules
+	// userRules has the AdmissionRules of each resource, in the order of their evaluation.
+	userRules map[string][]*gateRule
 }
 
 // resourceRules are the rules of one resource.
@@ -31,17 +35,14 @@ type resourceRules struct {
 	gates       []*gateRule         // in catalogue order
 }
 
-// Judge gives the verdict on a request by a user whom every rule binds.
-func (e *Engine) Judge(ctx context.Context, r *Request) Verdict {
-	return e.JudgeAs(ctx, r, false)
-}
-
-// JudgeAs is Judge; for the controller, only rules that bind everyone are judged.
-// A resource without rules is allowed. What goes wrong in judging, a panic or the
-// context's deadline included, is a RuleError: it never passes for an allowance.
-func (e *Engine) JudgeAs(ctx context.Context, r *Request, controller bool) (v Verdict) {
-	rules, ok := e.resources[r.Resource]
-	if !ok {
+// Judge gives the verdict on a request. The webhook, the audit, the controllers and the commands all call it.
+//
+// The engine's own rules share one cost budget, as in the API server. Each AdmissionRule has a budget of its own, and can only
+// add to their findings. A resource without rules is allowed. What goes wrong in judging, a panic or the context's deadline
+// included, is a RuleError: it never passes for an allowance.
+func (e *Engine) Judge(ctx context.Context, r *Request) (v Verdict) {
+	rules, userRules := e.resources[r.Resource], e.userRules[r.Resource]
+	if rules == nil && userRules == nil {
 		return VerdictOf(nil)
 	}
 	defer func() {
@@ -49,16 +50,31 @@ func (e *Engine) JudgeAs(ctx context.Context, r *Request, controller bool) (v Ve
 			v = engineError(fmt.Errorf("the engine failed: %v", p))
 		}
 	}()
-	if err := r.complete(); err != nil {
-		return engineError(err)
-	}
-	v, err := rules.judge(ctx, r, controller)
+	vars, err := e.newVars(r)
 	if err != nil {
 		return engineError(err)
 	}
-	if len(v.Findings) > 1 {
+	var schemaWarnings []string
+	switch err := vars.readAhead(rules); {
+	case err != nil:
+		v = engineError(err)
+		v.Unread, _ = errors.AsType[*UnreadError](err)
+	case rules != nil:
+		v.Findings, schemaWarnings = rules.judgeBySchema(ctx, r, vars.kind.Version)
+		vars.judge(ctx, rules.gates, &v)
 		inOrder(e.order, v.Findings)
 	}
+	if userRules != nil && !r.UserRulesDeadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, r.UserRulesDeadline)
+		defer cancel()
+	}
+	vars.judge(ctx, userRules, &v)
+	// These describe a change that happens, so they would mislead beside a refusal.
+	if v.Outcome = VerdictOf(v.Findings).Outcome; v.Outcome != Allow {
+		v.Warnings, v.Audited = nil, nil
+	}
+	v.Warnings = append(schemaWarnings, v.Warnings...)
 	return v
 }
 
@@ -66,37 +82,38 @@ func engineError(err error) Verdict {
 	return VerdictOf([]Finding{{Rule: EngineRule, Outcome: RuleError, Message: err.Error()}})
 }
 
-func (rules *resourceRules) judge(ctx context.Context, r *Request, controller bool) (Verdict, error) {
-	version, err := rules.version(r)
-	if err != nil {
-		return Verdict{}, err
+// judgeBySchema evaluates the rules that a version of the CRD holds.
+func (rules *resourceRules) judgeBySchema(ctx context.Context, r *Request, version string) (findings []Finding, warnings []string) {
+	tree := rules.trees[version]
+	if tree == nil || r.Operation == Delete {
+		return nil, nil
 	}
-	var findings []Finding
-	var warnings []string
-	var bypasses []Bypass
-	if tree := rules.trees[version]; tree != nil && r.Operation != Delete {
-		var old any
-		if r.Operation == Update {
-			old = r.OldObject
-		}
-		findings, warnings = tree.judge(ctx, r.Object, old)
+	var old any
+	if r.Operation == Update {
+		old = r.OldObject
 	}
-	if len(rules.gates) > 0 {
-		vars := rules.vars(r, version)
-		objections, hints := judgeGates(ctx, rules.gates, vars, controller)
-		bypasses = vars.bypasses
-		// A warning describes a change that happens, so it would mislead beside a refusal.
-		if findings = append(findings, objections...); len(findings) == 0 {
-			warnings = append(warnings, hints...)
-		}
-	}
-	v := VerdictOf(findings)
-	v.Warnings, v.Bypasses = warnings, bypasses
-	return v, nil
+	return tree.judge(ctx, r.Object, old)
 }
 
-func (rules *resourceRules) vars(r *Request, version string) *gateVars {
-	return &gateVars{request: r, kind: schema.GroupVersionKind{Group: rules.group, Version: version, Kind: rules.kind}}
+// newVars checks a request, and returns the variables that its rules share.
+func (e *Engine) newVars(r *Request) (*gateVars, error) {
+	if err := r.complete(); err != nil {
+		return nil, err
+	}
+	rules := e.resources[r.Resource]
+	if rules == nil { // AdmissionRules apply only to Quorate's kinds.
+		return &gateVars{request: r, kind: v1alpha1.GroupVersion.WithKind(textAt(r.subject(), "kind"))}, nil
+	}
+	version, err := rules.version(r)
+	return &gateVars{request: r, kind: schema.GroupVersionKind{Group: rules.group, Version: version, Kind: rules.kind}}, err
+}
+
+// subject returns the object that the request is about.
+func (r *Request) subject() map[string]any {
+	if r.Operation == Delete {
+		return r.OldObject
+	}
+	return r.Object
 }
 
 // ErrBadRequest says that a request is not one that rules can be judged on.
@@ -122,11 +139,7 @@ func (r *Request) complete() error {
 
 // version is the one the object is written in, of those that are served.
 func (rules *resourceRules) version(r *Request) (string, error) {
-	object := r.Object
-	if r.Operation == Delete {
-		object = r.OldObject
-	}
-	apiVersion, _ := object["apiVersion"].(string)
+	apiVersion, _ := r.subject()["apiVersion"].(string)
 	if apiVersion == "" || isBuiltIn(r.Resource) { // the API server converts those to the one version that rules know
 		return rules.storage, nil
 	}
@@ -140,14 +153,16 @@ func (rules *resourceRules) version(r *Request) (string, error) {
 // Handles reports whether there is a rule for such requests. CRD rules are judged
 // on CREATE and UPDATE, whatever the subresource.
 func (e *Engine) Handles(resource string, op Operation, subresource string) bool {
-	rules, ok := e.resources[resource]
-	if !ok {
-		return false
-	}
-	for _, tree := range rules.trees {
-		if tree.root != nil && op != Delete {
+	covers := func(g *gateRule) bool { return g.rule.covers(op, subresource) }
+	if rules := e.resources[resource]; rules != nil {
+		for _, tree := range rules.trees {
+			if tree.root != nil && op != Delete {
+				return true
+			}
+		}
+		if slices.ContainsFunc(rules.gates, covers) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(rules.gates, func(g *gateRule) bool { return g.rule.covers(op, subresource) })
+	return slices.ContainsFunc(e.userRules[resource], covers)
 }

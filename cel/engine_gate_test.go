@@ -112,13 +112,13 @@ func TestGateRules(t *testing.T) {
 		"a verb that is given": {expression: can("override"), request: update(asked),
 			want: Verdict{Outcome: Allow, Bypasses: []Bypass{{Type: ByOverride, Rule: "r", Object: "widgets/new"}}}},
 		"a verb that is not":    {expression: can("delete"), request: update(asked), want: deny},
-		"a verb without answer": {expression: can("break"), request: update(asked), want: deny},
+		"a verb without answer": {expression: can("break"), request: update(asked), want: failed("no answer")},
 		"no authorizer":         {expression: can("override"), request: update(nil), want: failed("no such attribute(s): authorizer")},
 		"live objects": {expression: "live.peers.all(p, p.spec.size > 1) && live.one == null", change: func(r *Rule) { r.Live = peers },
 			request: update(func(r *Request) {
 				r.Live = map[string]any{"one": nil, "peers": []any{map[string]any{"spec": map[string]any{"size": int64(2)}}}}
 			}), want: VerdictOf(nil)},
-		"live objects that were not read": {expression: "live.peers.size() == 0", change: func(r *Rule) { r.Live = peers }, request: update(nil), want: failed("no such key: peers")},
+		"live objects that were not read": {expression: "live.peers.size() == 0", change: func(r *Rule) { r.Live = peers }, request: update(nil), want: failed("read live.peers: no cluster is available")},
 		"a better message":                {expression: "false", message: "'size %d (r)'.format([self.size])", request: update(nil), want: said("size 5 (r)")},
 		"a message from the live world": {expression: "false", message: "string(live.peers.size()) + ' peers (r)'", change: func(r *Rule) { r.Live = peers },
 			request: update(func(r *Request) { r.Live = map[string]any{"peers": []any{}} }), want: said("0 peers (r)")},

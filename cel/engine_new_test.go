@@ -34,6 +34,9 @@ func TestHandles(t *testing.T) {
 }
 
 func TestNewRefuses(t *testing.T) {
+	asksInAPolicy := func(r *Rule) {
+		r.Layers, r.MessageExpression = []Layer{LayerWebhook, LayerVAP}, "authorizer.path('/').check('get').reason()"
+	}
 	injected := func(rules ...*Rule) []*apiextensionsv1.CustomResourceDefinition {
 		out, err := Inject(widgetRules(rules...), crds(newWidgetCRD(t)))
 		if err != nil {
@@ -66,8 +69,8 @@ func TestNewRefuses(t *testing.T) {
 		"a gate rule's typo":            {webhookRule("r", "spec", "sself.size > 0", nil), injected(), "compile rule r: ERROR: <input>:1:1: undeclared reference to 'sself' (in container '')\n | sself.size > 0\n | ^"},
 		"a gate rule of another type":   {webhookRule("r", "spec", "self.size", nil), injected(), "compile rule r: expression has the wrong type: want bool, got dyn"},
 		"a gate message's type":         {webhookRule("r", "spec", "true", func(r *Rule) { r.MessageExpression = "1" }), injected(), "compile rule r: messageExpression: expression has the wrong type: want string, got int"},
-		"a gate message that asks":      {webhookRule("r", "spec", "true", func(r *Rule) { r.MessageExpression = "authorizer.path('/').check('get').reason()" }), injected(), "compile rule r: messageExpression: ERROR: <input>:1:1: undeclared reference to 'authorizer' (in container '')\n | authorizer.path('/').check('get').reason()\n | ^"},
-		"live where nothing is read":    {webhookRule("r", "spec", "live.peers == null", nil), injected(), "compile rule r: ERROR: <input>:1:1: undeclared reference to 'live' (in container '')\n | live.peers == null\n | ^"},
+		"a gate message that asks":      {webhookRule("r", "spec", "true", asksInAPolicy), injected(), "compile rule r: messageExpression: ERROR: <input>:1:1: undeclared reference to 'authorizer' (in container '')\n | authorizer.path('/').check('get').reason()\n | ^"},
+		"live where nothing is read":    {webhookRule("r", "spec", "live.peers == null", nil), injected(), "compile rule r: live.peers: not declared in the rule's live field"},
 		"live that is not read":         {webhookRule("r", "spec", "live.peer == null", func(r *Rule) { r.Live = live }), injected(), "compile rule r: live.peer: not declared in the rule's live field"},
 		"a message's live":              {webhookRule("r", "spec", "true", func(r *Rule) { r.Live, r.MessageExpression = live, "string(live.x)" }), injected(), "compile rule r: messageExpression: live.x: not declared in the rule's live field"},
 		"a live name's type":            {webhookRule("r", "spec", "true", func(r *Rule) { r.Live = map[string]LiveRead{"x": {Resource: "widgets", Name: "1"}} }), injected(), "compile rule r: live.x.name: expression has the wrong type: want string, got int"},

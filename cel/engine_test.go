@@ -93,7 +93,8 @@ func TestTheControllerIsBoundByRulesForEveryone(t *testing.T) {
 		return Finding{Rule: id, Outcome: Deny, Message: "Refused by " + id + ". Do otherwise. (" + id + ")", Field: "spec.size", Reason: "FieldValueForbidden"}
 	}
 	wantVerdict(t, e.Judge(context.Background(), r), VerdictOf([]Finding{refused("all"), refused("others")}))
-	wantVerdict(t, e.JudgeAs(context.Background(), r, true), VerdictOf([]Finding{refused("all")}))
+	r.IsController = true
+	wantVerdict(t, e.Judge(context.Background(), r), VerdictOf([]Finding{refused("all")}))
 }
 
 func TestFindingsComeInCatalogueOrder(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/interpreter"
-	celconfig "k8s.io/apiserver/pkg/apis/cel"
 )
 
 // ErrUnknownRule says that the engine judges no rule of that ID.
@@ -179,24 +178,20 @@ func (e *Engine) evaluations(id string, r *Request) ([]evaluation, error) {
 	if rules == nil || !rules.has(id) {
 		return nil, nil
 	}
-	if err := r.complete(); err != nil {
-		return nil, err
-	}
-	version, err := rules.version(r)
+	vars, err := e.newVars(r)
 	if err != nil {
 		return nil, err
 	}
 	if i := rules.gate(id); i >= 0 {
-		if !rules.gates[i].applies(r, false) {
+		if !rules.gates[i].applies(r) || !rules.gates[i].selects(r.NamespaceLabels) {
 			return nil, nil
 		}
-		vars := rules.vars(r, version).of(context.Background(), rules.gates[i], new(uint64(celconfig.RuntimeCELCostBudget)))
-		return []evaluation{{vars, rules.gates[i].rule.Path}}, nil
+		return []evaluation{{vars.of(context.Background(), rules.gates[i], newBudget()), rules.gates[i].rule.Path}}, nil
 	}
 	if r.Operation == Delete {
 		return nil, nil
 	}
-	return rules.trees[version].evaluations(id, r), nil
+	return rules.trees[vars.kind.Version].evaluations(id, r), nil
 }
 
 // evaluations lists the runs of a CRD rule.

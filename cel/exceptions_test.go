@@ -61,7 +61,7 @@ func TestWhichRequestsAnExceptionCovers(t *testing.T) {
 		{"users: [alice], namespaces: [shop], names: [carts]", sunday, cel.Deny},
 		{"users: []", sunday, cel.Deny},
 	} {
-		rules := cel.OwnRules{cel.CompileOwnRule(admissionRule(t, "freeze", withException(tt.limits)))}
+		rules := withUserRules(cel.CompileUserRule(admissionRule(t, "freeze", withException(tt.limits))))
 		got := rules.Judge(t.Context(), aliceCreatesOrders(tt.now))
 		if got.Outcome != tt.want || (len(got.Bypasses) == 1) != (tt.want == cel.Allow) {
 			t.Errorf("%s at %s: got %+v, want %s", tt.limits, tt.now, got, tt.want)
@@ -88,9 +88,9 @@ func TestBypassesOfOwnRules(t *testing.T) {
 		{"a missing verb", may("override", "carts") + " || true", "expression: 'true'", "allow [] []"},
 		{"a verb that is not enough", may("override", "orders") + " && self.size() > 0", "expression: 'true'", "deny [] []"},
 	} {
-		rules := cel.OwnRules{
-			cel.CompileOwnRule(admissionRule(t, "first", tt.first)), cel.CompileOwnRule(admissionRule(t, "second", tt.second)),
-		}
+		rules := withUserRules(
+			cel.CompileUserRule(admissionRule(t, "first", tt.first)), cel.CompileUserRule(admissionRule(t, "second", tt.second)),
+		)
 		verdict := rules.Judge(t.Context(), aliceCreatesOrders(monday.Add(-time.Hour)))
 		var bypasses []string
 		for _, b := range verdict.Bypasses {
@@ -104,7 +104,7 @@ func TestBypassesOfOwnRules(t *testing.T) {
 
 // The list of violations shows what will be refused once the exception has expired.
 func TestExceptionHidesNoViolation(t *testing.T) {
-	rule := cel.CompileOwnRule(admissionRule(t, "freeze", withException("namespaces: [shop]")))
+	rule := cel.CompileUserRule(admissionRule(t, "freeze", withException("namespaces: [shop]")))
 	if _, violated := rule.Violation(t.Context(), aliceCreatesOrders(monday.Add(-time.Hour))); !violated {
 		t.Error("the object is no violation")
 	}

@@ -3,6 +3,7 @@ package cel
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -72,7 +73,11 @@ func lazyFacts(r *Request) *lazy.MapValue {
 			known := r.Facts
 			if known == nil {
 				known = &Facts{}
-				if err := f.read(subjectOf(r), known); err != nil {
+				s, err := subjectOf(r)
+				if err == nil {
+					err = f.read(s, known)
+				}
+				if err != nil {
 					return types.NewErr("read facts.%s: %v", name, err)
 				}
 			}
@@ -108,12 +113,21 @@ type subject struct {
 	object map[string]any
 }
 
-func subjectOf(r *Request) subject {
-	s := subject{family: talosFamily, request: r}
-	if slices.Contains([]string{etcdFamily.clusters, etcdFamily.backups, etcdFamily.operations}, r.Resource) {
+func subjectOf(r *Request) (subject, error) {
+	s := subject{request: r}
+	switch r.Resource {
+	case etcdFamily.clusters, etcdFamily.backups, etcdFamily.operations:
 		s.family = etcdFamily
-	} else if r.Resource == externalFamily.clusters {
+	case talosFamily.clusters, talosFamily.backups, talosFamily.operations, v1alpha1.ResourceTalosMachines:
+		s.family = talosFamily
+	case externalFamily.clusters:
 		s.family = externalFamily
+	default:
+		if r.EtcdName == "" {
+			return s, fmt.Errorf("%s belong to no etcd cluster", r.Resource)
+		}
+		s.family, s.name = etcdFamily, r.EtcdName
+		return s, nil
 	}
 	object := r.OldObject
 	if object == nil {
@@ -124,7 +138,7 @@ func subjectOf(r *Request) subject {
 	} else {
 		s.name = textAt(object, "spec", s.reference, "name")
 	}
-	return s
+	return s, nil
 }
 
 // clusterObject returns nil if the cluster does not exist.
@@ -132,7 +146,7 @@ func (s subject) clusterObject() (any, error) {
 	if s.object != nil {
 		return s.object, nil
 	}
-	return s.request.cluster().Read(LiveTarget{Resource: s.clusters, Namespace: s.request.Namespace, Name: s.name})
+	return s.request.read(LiveTarget{Resource: s.clusters, Namespace: s.request.Namespace, Name: s.name})
 }
 
 // referring returns the objects of a resource that name the cluster.
@@ -143,7 +157,7 @@ func (s subject) referring(resource string) ([]any, error) {
 	case s.clusters:
 		return []any{s.object}, nil
 	}
-	all, err := s.request.cluster().Read(LiveTarget{Resource: resource, Namespace: s.request.Namespace})
+	all, err := s.request.read(LiveTarget{Resource: resource, Namespace: s.request.Namespace})
 	list, _ := all.([]any)
 	return slices.DeleteFunc(slices.Clone(list), func(o any) bool { return textAt(o, "spec", s.reference, "name") != s.name }), err
 }

@@ -32,6 +32,9 @@ type gateRule struct {
 	reads []gateRead
 	// namespaces selects where an AdmissionRule applies. It is nil for all namespaces.
 	namespaces labels.Selector
+	action     Action
+	// broken is why an AdmissionRule does not compile. Each request that the rule applies to ends in that error.
+	broken error
 }
 
 // gateRead is a compiled live read; program is nil where a namespace is listed.
@@ -43,22 +46,28 @@ type gateRead struct {
 	selects bool
 }
 
-// The environments of gate rules are those of a ValidatingAdmissionPolicy, with
-// the rule's own node in place of the objects. Messages do not see the
-// authorizer there, nor here; the live world only the webhook sees.
+// The environments of gate rules are those of a ValidatingAdmissionPolicy, with the rule's own node in place of the objects.
+// A policy's messages do not see the authorizer. Only a rule that no policy enforces can read the live state and the time.
 var (
-	gatePlainEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
-	gateNameEnv  = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(celgo.Variable(etcdNameVar, celgo.StringType)) })
-	gateEnv      = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
-	gateLiveEnv  = sync.OnceValues(func() (*celgo.Env, error) {
-		return newGateEnv(authorizerVariable, liveVariable, reservationsVariable, nowVariable)
+	policyEnv        = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
+	policyMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
+	liveNameEnv      = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(celgo.Variable(etcdNameVar, celgo.StringType)) })
+	webhookEnv       = sync.OnceValues(func() (*celgo.Env, error) {
+		live := celgo.Variable(liveVar, celgo.MapType(celgo.StringType, celgo.DynType))
+		return newTypedGateEnv(celgo.DynType, []*apiservercel.DeclType{factsType}, webhookVariables(live, reservationsVariable)...)
 	})
-	gateMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(liveVariable, reservationsVariable, nowVariable) })
 
 	authorizerVariable = celgo.Variable(admissioncel.AuthorizerVarName, library.AuthorizerType)
-	liveVariable       = celgo.Variable(liveVar, celgo.MapType(celgo.StringType, celgo.DynType))
-	nowVariable        = celgo.Variable(nowVar, celgo.TimestampType)
 )
+
+const (
+	factsVar = "facts"
+	nowVar   = "now"
+)
+
+func webhookVariables(more ...celgo.EnvOption) []celgo.EnvOption {
+	return append(more, authorizerVariable, celgo.Variable(factsVar, factsType.CelType()), celgo.Variable(nowVar, celgo.TimestampType))
+}
 
 func newGateEnv(variables ...celgo.EnvOption) (*celgo.Env, error) {
 	return newTypedGateEnv(celgo.DynType, nil, variables...)
@@ -84,17 +93,12 @@ func newTypedGateEnv(self *celgo.Type, declared []*apiservercel.DeclType, variab
 }
 
 func (r *Rule) gateEnvs() (expression, message *celgo.Env, err error) {
-	if r.Own != nil {
-		expression, err = ownEnv()
+	if !r.In(LayerVAP) {
+		expression, err = webhookEnv()
 		return expression, expression, err
 	}
-	if len(r.Live) == 0 {
-		expression, err = gateEnv()
-		message, messageErr := gatePlainEnv()
-		return expression, message, errors.Join(err, messageErr)
-	}
-	expression, err = gateLiveEnv()
-	message, messageErr := gateMessageEnv()
+	expression, err = policyEnv()
+	message, messageErr := policyMessageEnv()
 	return expression, message, errors.Join(err, messageErr)
 }
 
@@ -108,7 +112,7 @@ func newGateRule(r *Rule) (*gateRule, error) {
 }
 
 func compileGateRule(r *Rule) (*gateRule, error) {
-	g := &gateRule{rule: r, path: steps(r.Path), field: join(r.Path, strings.TrimPrefix(r.FieldPath, "."))}
+	g := &gateRule{rule: r, action: r.Action, path: steps(r.Path), field: join(r.Path, strings.TrimPrefix(r.FieldPath, "."))}
 	env, messageEnv, err := r.gateEnvs()
 	if err != nil {
 		return nil, err
@@ -161,7 +165,7 @@ func compileReads(r *Rule) ([]gateRead, error) {
 			field, expression, read.selects = "selector", selector, true
 		}
 		if expression != "" {
-			env, err := gateNameEnv()
+			env, err := liveNameEnv()
 			if err != nil {
 				return nil, err
 			}

@@ -25,29 +25,52 @@ func (r *Rule) covers(op Operation, subresource string) bool {
 	return slices.Contains(r.RunsOn(), op) && slices.Contains(r.RunsFor(), subresource)
 }
 
-// applies leaves out the rules that do not bind the requester, or select other namespaces.
-func (g *gateRule) applies(r *Request, controller bool) bool {
-	return g.rule.covers(r.Operation, r.Subresource) && !(controller && g.rule.Binds == BindsAllButController) &&
-		(g.namespaces == nil || g.namespaces.Matches(labels.Set(r.NamespaceLabels)))
+// applies leaves out the rules that do not bind the requester.
+func (g *gateRule) applies(r *Request) bool {
+	return g.rule.covers(r.Operation, r.Subresource) && (!r.IsController || g.rule.Binds != BindsAllButController)
 }
 
-// judgeGates evaluates gate rules in catalogue order, with a request's budget for
-// all of them. A rule that only warns never refuses, not even if it fails.
-func judgeGates(ctx context.Context, gates []*gateRule, vars *gateVars, controller bool) (findings []Finding, warnings []string) {
-	budget := uint64(celconfig.RuntimeCELCostBudget)
+// selects reports whether the rule applies in a namespace with these labels.
+func (g *gateRule) selects(namespace labels.Set) bool {
+	return g.namespaces == nil || g.namespaces.Matches(namespace)
+}
+
+func newBudget() *uint64 { return new(uint64(celconfig.RuntimeCELCostBudget)) }
+
+// judge evaluates rules in their order, and adds their results to a verdict. Only a rule that denies can refuse, also by an error.
+func (v *gateVars) judge(ctx context.Context, gates []*gateRule, verdict *Verdict) {
+	var budget *uint64
 	for _, g := range gates {
-		if !g.applies(vars.request, controller) {
+		if !g.applies(v.request) {
 			continue
 		}
-		switch f, ok := g.judge(ctx, vars, &budget); {
-		case vars.passes(g.rule, f, ok):
-		case g.rule.Action != ActionWarn:
-			findings = append(findings, f)
+		isUserRule := g.rule.Own != nil
+		if budget == nil || isUserRule {
+			budget = newBudget()
+		}
+		v.overridden = ""
+		f, holds := g.judge(ctx, v, budget)
+		if holds {
+			if v.neededOverride(ctx, g) {
+				verdict.Bypasses = append(verdict.Bypasses, Bypass{Type: ByOverride, Rule: g.rule.ID, Object: v.overridden})
+			}
+			continue
+		}
+		// An exception is looked up only now, so it costs other requests nothing, and counts as used only where it was needed.
+		switch exception, warning := g.rule.ExceptionFor(v.request), warningOf(f, g.rule.ID); {
+		case exception != nil:
+			verdict.Bypasses = append(verdict.Bypasses, Bypass{Type: ByException, Rule: g.rule.ID, Message: warning, Exception: exception})
+		case g.action == actionAudit:
+			verdict.Audited = append(verdict.Audited, f)
+		case g.action != ActionWarn:
+			verdict.Findings = append(verdict.Findings, f)
 		default:
-			warnings = append(warnings, warningOf(f, g.rule.ID))
+			verdict.Warnings = append(verdict.Warnings, warning)
+			if isUserRule {
+				verdict.Bypasses = append(verdict.Bypasses, Bypass{Type: ByWarning, Rule: g.rule.ID, Message: warning})
+			}
 		}
 	}
-	return findings, warnings
 }
 
 func warningOf(f Finding, id string) string {
@@ -59,7 +82,29 @@ func warningOf(f Finding, id string) string {
 }
 
 // judge gives the finding of a rule that does not hold.
-func (g *gateRule) judge(ctx context.Context, vars *gateVars, budget *uint64) (Finding, bool) {
+func (g *gateRule) judge(ctx context.Context, vars *gateVars, budget *uint64) (_ Finding, holds bool) {
+	if g.namespaces != nil {
+		namespace, err := vars.request.namespaceLabels()
+		if err != nil {
+			return g.failed(fmt.Sprintf("read the labels of namespace %s: %v", vars.request.Namespace, err)), false
+		}
+		if !g.selects(namespace) {
+			return Finding{}, true
+		}
+	}
+	if g.broken != nil {
+		return g.failed(fmt.Sprintf("the AdmissionRule does not compile; correct it or delete it: %v", g.broken)), false
+	}
+	f, holds := g.evaluate(ctx, vars, budget)
+	// CEL's allowed() is false after a failure, so a rule that negates it would otherwise admit the request.
+	if err := vars.accessErr; err != nil {
+		vars.accessErr, vars.values = nil, nil
+		return g.failed(err.Error()), false
+	}
+	return f, holds
+}
+
+func (g *gateRule) evaluate(ctx context.Context, vars *gateVars, budget *uint64) (_ Finding, holds bool) {
 	if err := ctx.Err(); err != nil {
 		return g.failed(err.Error()), false
 	}
@@ -114,25 +159,21 @@ type gateVars struct {
 	request *Request
 	kind    schema.GroupVersionKind
 
-	admission, authorizer, live ref.Val
-	// values outlast a rule only for the next one with shared variables. An AdmissionRule may be evaluated again with other rights.
+	admission, authorizer, facts ref.Val
+	// values outlast a rule only for the next one with shared variables.
 	values map[*gateVariable]ref.Val
 
 	// overridden is the object on which the current rule was told that the user has the verb override.
 	overridden string
 	// lacksOverride makes each check of that verb fail.
 	lacksOverride bool
-	bypasses      []Bypass
+	// accessErr is the first check of a permission that failed for the current rule.
+	accessErr error
 }
 
 // of binds the variables of a rule. The rule's own variables are evaluated with ctx, at the expense of budget.
 func (v *gateVars) of(ctx context.Context, g *gateRule, budget *uint64) interpreter.Activation {
-	var given interpreter.Activation
-	if g.rule.Own != nil {
-		given = &ownActivation{gateActivation: v.at(nil), rule: g}
-	} else {
-		given = v.at(g.path)
-	}
+	given := v.at(g)
 	if len(g.variables) == 0 {
 		return given
 	}
@@ -146,13 +187,9 @@ func (v *gateVars) withVariables(ctx context.Context, given interpreter.Activati
 	return &variableActivation{Activation: given, variables: g.variables, values: v.values, ctx: ctx, budget: budget}
 }
 
-// at binds the variables of the rules at a node.
-func (v *gateVars) at(path []string) *gateActivation {
-	return &gateActivation{
-		gateVars: v,
-		self:     valueAt(v.request.Object, path),
-		oldSelf:  valueAt(v.request.OldObject, path),
-	}
+// at binds the variables that a rule does not define itself.
+func (v *gateVars) at(g *gateRule) *gateActivation {
+	return &gateActivation{gateVars: v, rule: g, self: valueAt(v.request.Object, g.path), oldSelf: valueAt(v.request.OldObject, g.path)}
 }
 
 // valueAt gives the node as a policy sees it: schemaless, null where it or
@@ -174,7 +211,8 @@ func valueAt(object map[string]any, path []string) ref.Val {
 
 type gateActivation struct {
 	*gateVars
-	self, oldSelf ref.Val
+	rule                *gateRule
+	self, oldSelf, live ref.Val
 }
 
 // ResolveName implements interpreter.Activation.
@@ -190,6 +228,11 @@ func (a *gateActivation) ResolveName(name string) (any, bool) {
 		return a.authorizerValue(), a.request.Authorizer != nil
 	case liveVar:
 		return a.liveValue(), true
+	case factsVar:
+		if a.facts == nil {
+			a.facts = lazyFacts(a.request)
+		}
+		return a.facts, true
 	case reservationsVar:
 		return reservationsValue(a.request.Reservations), true
 	case etcdNameVar:
@@ -205,16 +248,9 @@ func (*gateActivation) Parent() interpreter.Activation { return nil }
 
 func (v *gateVars) authorizerValue() ref.Val {
 	if v.authorizer == nil && v.request.Authorizer != nil {
-		v.authorizer = library.NewAuthorizerVal(userInfo(v.request.User), overrideWatcher{v})
+		v.authorizer = library.NewAuthorizerVal(userInfo(v.request.User), accessWatcher{v})
 	}
 	return v.authorizer
-}
-
-func (v *gateVars) liveValue() ref.Val {
-	if v.live == nil {
-		v.live = types.DefaultTypeAdapter.NativeToValue(v.request.Live)
-	}
-	return v.live
 }
 
 // admissionRequest is the request variable, of the type and by the conversion of

@@ -4,54 +4,105 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
+	"strings"
+	"sync"
 
 	"github.com/google/cel-go/common/types"
+	"github.com/google/cel-go/common/types/ref"
+	apiservercel "k8s.io/apiserver/pkg/cel"
+	"k8s.io/apiserver/pkg/cel/lazy"
 )
 
-// LiveTarget is what must be read before a request is judged: an object in a
-// namespace, or with an empty name all of them.
+// ClusterReader reads the live state for one request. It must remember its answers, because each rule asks again, and must be
+// safe for concurrent use.
+type ClusterReader interface {
+	// Read returns an object, nil if it does not exist, or a list.
+	Read(LiveTarget) (any, error)
+	// NamespaceLabels returns the labels of a namespace.
+	NamespaceLabels(namespace string) (map[string]string, error)
+}
+
+// ErrNoCluster is the result of a read for a request without a ClusterReader.
+var ErrNoCluster = errors.New("no cluster is available")
+
+func (r *Request) read(target LiveTarget) (any, error) {
+	if r.Cluster == nil {
+		return nil, ErrNoCluster
+	}
+	return r.Cluster.Read(target)
+}
+
+func (r *Request) namespaceLabels() (map[string]string, error) {
+	switch {
+	case r.NamespaceLabels != nil:
+		return r.NamespaceLabels, nil
+	case r.Cluster == nil:
+		return nil, ErrNoCluster
+	}
+	return r.Cluster.NamespaceLabels(r.Namespace)
+}
+
+// LiveTarget is what a rule reads: an object in a namespace, or with an empty name all of them.
 type LiveTarget struct {
 	Resource, Namespace, Name string
 	// Selector is a label selector that limits the list.
 	Selector string
 }
 
+// String names the target in a message.
+func (t LiveTarget) String() string {
+	if t.Name == "" {
+		return fmt.Sprintf("the %s in namespace %q", t.Resource, t.Namespace)
+	}
+	return fmt.Sprintf("%s %q in namespace %q", t.Resource, t.Name, t.Namespace)
+}
+
+// UnreadError says why each of some targets could not be read.
+type UnreadError struct{ Causes map[LiveTarget]error }
+
+// Error has the same words, whichever read failed first.
+func (e *UnreadError) Error() string {
+	var parts []string
+	for target, cause := range e.Causes {
+		parts = append(parts, fmt.Sprintf("could not read %s: %v", target, cause))
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, "; ")
+}
+
+// Unwrap returns the causes.
+func (e *UnreadError) Unwrap() []error { return slices.Collect(maps.Values(e.Causes)) }
+
 // ErrNoName says that a live read's name expression gives no name, which would
 // read as a wish for the whole list.
 var ErrNoName = errors.New("the expression does not return a name")
 
-// LiveReads gives what the rules that are judged on the request read, by live
-// variable. A name that cannot be told is an error: the rule must not be judged
-// on a world that it has not seen.
-func (e *Engine) LiveReads(r *Request) (targets map[string]LiveTarget, err error) {
-	rules, ok := e.resources[r.Resource]
-	if !ok || !rules.reads(r) {
+// LiveReads gives what the engine's own rules for a request read, by live variable.
+func (e *Engine) LiveReads(r *Request) (map[string]LiveTarget, error) {
+	rules := e.resources[r.Resource]
+	if rules == nil {
 		return nil, nil
 	}
-	defer func() {
-		if p := recover(); p != nil {
-			targets, err = nil, fmt.Errorf("resolve live objects: the engine failed: %v", p)
-		}
-	}()
-	if err := r.complete(); err != nil {
-		return nil, err
-	}
-	version, err := rules.version(r)
+	vars, err := e.newVars(r)
 	if err != nil {
 		return nil, err
 	}
-	vars := rules.vars(r, version)
-	targets = map[string]LiveTarget{}
-	for _, g := range rules.gates {
-		if !g.applies(r, false) {
-			continue
-		}
+	return vars.targets(rules.gates)
+}
+
+func (v *gateVars) targets(gates []*gateRule) (targets map[string]LiveTarget, err error) {
+	for _, g := range gates {
 		for _, read := range g.reads {
-			if _, known := targets[read.variable]; known {
+			if _, known := targets[read.variable]; known || !g.applies(v.request) {
 				continue
 			}
-			if targets[read.variable], err = read.target(vars.at(g.path)); err != nil {
+			if targets == nil {
+				targets = map[string]LiveTarget{}
+			}
+			if targets[read.variable], err = read.target(v.at(g)); err != nil {
 				return nil, fmt.Errorf("rule %s: resolve live.%s: %w", g.rule.ID, read.variable, err)
 			}
 		}
@@ -59,13 +110,59 @@ func (e *Engine) LiveReads(r *Request) (targets map[string]LiveTarget, err error
 	return targets, nil
 }
 
-func (rules *resourceRules) reads(r *Request) bool {
-	for _, g := range rules.gates {
-		if len(g.reads) > 0 && g.applies(r, false) {
-			return true
+// readAhead reads all that the engine's own rules declare, at once, so that a request waits for one round trip. Those rules are
+// not evaluated if anything is missing. An AdmissionRule reads only what its evaluation reaches.
+func (v *gateVars) readAhead(rules *resourceRules) error {
+	if rules == nil || v.request.Cluster == nil || v.request.Live != nil {
+		return nil
+	}
+	targets, err := v.targets(rules.gates)
+	if err != nil || len(targets) == 0 {
+		return err
+	}
+	var reads sync.WaitGroup
+	for _, target := range targets {
+		reads.Go(func() { _, _ = v.request.read(target) }) // The loop below gets the result.
+	}
+	reads.Wait()
+	causes := map[LiveTarget]error{}
+	for _, target := range targets {
+		if _, err := v.request.read(target); err != nil {
+			causes[target] = err
 		}
 	}
-	return false
+	if len(causes) > 0 {
+		return &UnreadError{causes}
+	}
+	return nil
+}
+
+var liveType = apiservercel.NewObjectType("quorate.Live", nil)
+
+// liveValue is the variable live, whose fields are read on first use.
+func (a *gateActivation) liveValue() ref.Val {
+	if a.live == nil {
+		values := lazy.NewMapValue(liveType)
+		for _, read := range a.rule.reads {
+			values.Append(read.variable, func(*lazy.MapValue) ref.Val { return a.read(read) })
+		}
+		a.live = values
+	}
+	return a.live
+}
+
+func (a *gateActivation) read(read gateRead) ref.Val {
+	value, isGiven := a.request.Live[read.variable]
+	if !isGiven {
+		target, err := read.target(a)
+		if err == nil {
+			value, err = a.request.read(target)
+		}
+		if err != nil {
+			return types.NewErr("read live.%s: %v", read.variable, err)
+		}
+	}
+	return types.DefaultTypeAdapter.NativeToValue(value)
 }
 
 func (read gateRead) target(a *gateActivation) (LiveTarget, error) {

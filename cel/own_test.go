@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
@@ -163,13 +164,17 @@ func TestOwnRules(t *testing.T) {
 		{"broken elsewhere", "{expression: '1 +', namespaceSelector: {matchLabels: {environment: test}}}", nil, "allow [] [] []"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			rules := cel.OwnRules{cel.CompileOwnRule(admissionRule(t, "r", tt.spec))}
+			rules := withUserRules(cel.CompileUserRule(admissionRule(t, "r", tt.spec)))
 			v := rules.Judge(t.Context(), scaleIn(t, &fakeCluster{err: tt.readErr}))
 			if got := fmt.Sprint(v.Outcome, " ", messages(v.Findings), v.Warnings, messages(v.Audited)); !strings.HasPrefix(got, tt.want) {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
 	}
+}
+
+func withUserRules(rules ...*cel.UserRule) *cel.Engine {
+	return new(cel.Engine).WithUserRules(rules...)
 }
 
 func messages(findings []cel.Finding) (all []string) {
@@ -195,10 +200,10 @@ func TestSlowWarningCausesNoRefusal(t *testing.T) {
 	defer cancel()
 	request := scaleIn(t, nil)
 	request.Cluster = &slowCluster{expire: cancel}
-	v := cel.OwnRules{
-		cel.CompileOwnRule(admissionRule(t, "a", "{action: Warn, expression: facts.lastVerifiedBackup < now}")),
-		cel.CompileOwnRule(admissionRule(t, "b", "expression: 'true'")),
-	}.Judge(ctx, request)
+	v := withUserRules(
+		cel.CompileUserRule(admissionRule(t, "a", "{action: Warn, expression: facts.lastVerifiedBackup < now}")),
+		cel.CompileUserRule(admissionRule(t, "b", "expression: 'true'")),
+	).Judge(ctx, request)
 	if v.Outcome != cel.Allow || len(v.Warnings) != 1 {
 		t.Errorf("got %+v", v)
 	}
@@ -212,11 +217,10 @@ func TestRuleOverOldSelfSkipsCreations(t *testing.T) {
 
 func TestOwnRuleReadsOnlyWhatItNeeds(t *testing.T) {
 	cluster := &fakeCluster{objects: map[string]any{"etcds": []any{}}}
-	rule := cel.CompileOwnRule(admissionRule(t, "r", `
+	rule := cel.CompileUserRule(admissionRule(t, "r", `
 live: {all: {resource: etcds}, backups: {resource: etcdbackups}}
 expression: live.all == [] || live.backups == [] || facts.operations == []`))
 	request := scaleIn(t, cluster)
-	request.Live = map[string]any{"all": "the variable of a built-in rule"}
 	if f, violated := rule.Violation(t.Context(), request); violated || !slices.Equal(cluster.reads, []string{"etcds"}) {
 		t.Errorf("the rule read %v, and found %v", cluster.reads, f)
 	}
@@ -247,7 +251,7 @@ func TestFacts(t *testing.T) {
 			"true 5 4 1 defragment,TalosOperation/new 2030-01-01T11:00:00Z (r)"},
 		{"etcdoperations", "etcdRef", "{}", "false 0 0 0  1970-01-01T00:00:00Z (r)"},
 	} {
-		rule := cel.CompileOwnRule(admissionRule(t, "r", "resource: "+tt.resource+`
+		rule := cel.CompileUserRule(admissionRule(t, "r", "resource: "+tt.resource+`
 messageExpression: "'%s %d %d %d %s %s'.format([facts.hasQuorum, facts.voters, facts.healthyVoters, facts.spareVoters, facts.operations.join(','), facts.lastVerifiedBackup])"`))
 		f, _ := rule.Violation(t.Context(), &cel.Request{
 			Operation: cel.Create, Resource: tt.resource, Object: decodeObject(t, "spec: {"+tt.spec+": {name: orders}}"),
@@ -265,7 +269,7 @@ func TestFactsOfAnExternalCluster(t *testing.T) {
 		"facts.lastVerifiedBackup == timestamp('2030-01-01T11:00:00Z') && facts.operations == []": false,
 		"facts.voters == 0": true, // The number is unknown.
 	} {
-		rule := cel.CompileOwnRule(admissionRule(t, "r", "resource: externaletcdbackups\nexpression: "+expression))
+		rule := cel.CompileUserRule(admissionRule(t, "r", "resource: externaletcdbackups\nexpression: "+expression))
 		f, refused := rule.Violation(t.Context(), &cel.Request{
 			Operation: cel.Update, Resource: "externaletcdbackups", Object: backup, OldObject: backup, Cluster: &fakeCluster{},
 		})
@@ -278,7 +282,7 @@ func TestFactsOfAnExternalCluster(t *testing.T) {
 func TestNowHasNoZoneOfItsOwn(t *testing.T) {
 	request := scaleIn(t, &fakeCluster{})
 	request.Now = request.Now.In(time.FixedZone("laptop", 3600))
-	rules := cel.OwnRules{cel.CompileOwnRule(admissionRule(t, "r", "expression: string(now) == '2030-01-01T12:00:00Z'"))}
+	rules := withUserRules(cel.CompileUserRule(admissionRule(t, "r", "expression: string(now) == '2030-01-01T12:00:00Z'")))
 	if v := rules.Judge(t.Context(), request); v.Outcome != cel.Allow {
 		t.Errorf("got the verdict %+v, want now to be in UTC", v)
 	}
@@ -289,5 +293,33 @@ func TestTimeZonesAreEmbedded(t *testing.T) {
 	imported, err := build.ImportDir(".", 0)
 	if err != nil || !slices.Contains(imported.Imports, "time/tzdata") {
 		t.Errorf("package cel does not import time/tzdata (error: %v)", err)
+	}
+}
+
+// A rule file and an AdmissionRule with the same expression get the same verdict.
+func TestBothKindsOfRulesHaveTheSameVariables(t *testing.T) {
+	crds, err := manifests.LoadCRDs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	crds = slices.DeleteFunc(crds, func(crd *apiextensionsv1.CustomResourceDefinition) bool { return crd.Spec.Names.Plural != "etcds" })
+	crds[0] = crds[0].DeepCopy()
+	crds[0].Spec.Versions[0].Schema.OpenAPIV3Schema = &apiextensionsv1.JSONSchemaProps{Type: "object"}
+	for expression, want := range map[string]cel.Outcome{
+		"facts.voters == 0 && now.getFullYear() == 2030 && live.all == [] && request.subResource == 'scale'": cel.Allow,
+		"facts.hasQuorum": cel.Deny,
+	} {
+		user := cel.CompileUserRule(admissionRule(t, "r", fmt.Sprintf("{live: {all: {resource: etcds}}, expression: %q}", expression)))
+		file := *user.Rule
+		file.Own = nil
+		builtIn, err := cel.New(&cel.Catalogue{Group: "quorate.dev", Rules: []*cel.Rule{&file}}, crds)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for kind, engine := range map[string]*cel.Engine{"rule file": builtIn, "AdmissionRule": withUserRules(user)} {
+			if v := engine.Judge(t.Context(), scaleIn(t, &fakeCluster{objects: map[string]any{"etcds": []any{}}})); v.Outcome != want {
+				t.Errorf("%s as a %s: got %+v, want %s", expression, kind, v, want)
+			}
+		}
 	}
 }

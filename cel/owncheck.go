@@ -154,7 +154,7 @@ func (c RuleChecker) newTypeChecker(r *Rule) (*typeChecker, error) {
 	}
 	live := apiservercel.NewObjectType(liveType.TypeName(), fields)
 	env, err := newTypedGateEnv(self.CelType(), []*apiservercel.DeclType{self, live, factsType},
-		append(slices.Clone(ownVariables), celgo.Variable(liveVar, live.CelType()))...)
+		webhookVariables(celgo.Variable(liveVar, live.CelType()))...)
 	roots := map[string]*apiservercel.DeclType{selfVar: self, oldSelfVar: self, liveVar: live, factsVar: factsType}
 	return &typeChecker{env: env, roots: roots}, err
 }

@@ -87,8 +87,10 @@ func (r *Rule) policyProblem() error {
 		return fmt.Errorf("subresource scale: %w", ErrNotForPolicy)
 	}
 	for _, expression := range []string{r.Expression, r.MessageExpression} {
-		if mentionsFree(r.usesOf(expression), liveVar) {
-			return fmt.Errorf("variable live: %w", ErrNotForPolicy)
+		for _, name := range []string{liveVar, factsVar, nowVar, reservationsVar} {
+			if mentionsFree(r.usesOf(expression), name) {
+				return fmt.Errorf("variable %s: %w", name, ErrNotForPolicy)
+			}
 		}
 	}
 	return r.variablesProblem()

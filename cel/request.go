@@ -17,6 +17,8 @@ type Request struct {
 	Name        string // empty with generateName
 	User        authenticationv1.UserInfo
 	DryRun      bool
+	// IsController leaves out the rules that do not bind the controller.
+	IsController bool
 	// Options are the DeleteOptions of a deletion. They may be nil.
 	Options map[string]any
 	// Object is nil on DELETE, OldObject is nil on CREATE.
@@ -24,26 +26,22 @@ type Request struct {
 	// Authorizer answers the authorizer variable; nil leaves it unbound, and a
 	// rule that uses it ends in an error.
 	Authorizer authorizer.UnconditionalAuthorizer
-	// Live holds the rules' live reads by variable name; a missing name ends a
-	// rule that uses it in an error.
-	Live map[string]any
-	// Reservations are the variable reservations of a rule that reads live objects.
+	// Reservations are the variable reservations.
 	Reservations []Reservation
 	// EtcdName is the variable etcdName in the name or the selector of a live read. It is the Etcd in Namespace whose members
 	// the request could disrupt. A request for a Node is judged once for each such Etcd.
 	EtcdName string
-	// Now is the variable now of an AdmissionRule, and of a rule that reads live objects. If it is zero, a rule that uses it
-	// ends in an error, and no exception is in force.
+	// Now is the variable now. If it is zero, a rule that uses it ends in an error, and no exception is in force.
 	Now time.Time
+	// UserRulesDeadline ends the evaluation of the AdmissionRules. If it is zero, only the context does.
+	UserRulesDeadline time.Time
 
-	// The remaining fields are read only by AdmissionRules.
-
-	// NamespaceLabels and Facts are read from Cluster if they are nil.
-	NamespaceLabels map[string]string
-	Facts           *Facts
-	// Cluster also provides the live variables that are missing in Live. If it is nil, each
-	// read fails with ErrNoCluster.
+	// Cluster provides live, facts and the namespace's labels. If it is nil, each read fails with ErrNoCluster.
 	Cluster ClusterReader
+	// Live, Facts and NamespaceLabels replace what would be read from Cluster, for a test case. Live has the values by variable.
+	Live            map[string]any
+	Facts           *Facts
+	NamespaceLabels map[string]string
 }
 
 // Outcome is a verdict's value. There are three: a rule that fails to evaluate
@@ -84,6 +82,8 @@ type Verdict struct {
 	Audited []Finding `json:"audited,omitempty"`
 	// Bypasses say how the request got past rules that would otherwise refuse it. Other rules may refuse it all the same.
 	Bypasses []Bypass `json:"bypasses,omitempty"`
+	// Unread is set if the live state could not be read. The first finding then says so, and only AdmissionRules were evaluated.
+	Unread *UnreadError `json:"-"`
 	// AuditAnnotations are those that a ValidatingAdmissionPolicy publishes, by their keys in the policy.
 	AuditAnnotations map[string]string `json:"auditAnnotations,omitempty"`
 }

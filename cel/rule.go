@@ -97,7 +97,7 @@ type Rule struct {
 	Variables []Variable `json:"variables,omitempty"`
 	// Expression is true when the request is allowed. It sees self and oldSelf,
 	// the node's new and old value; rules without the CRD layer also see
-	// request, authorizer and (webhook only) live.
+	// request and authorizer, and those of the webhook alone live, facts and now.
 	Expression string `json:"expression"`
 	// Message is the static text; it ends with the rule's ID in parentheses.
 	Message string `json:"message"`

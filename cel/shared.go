@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	celgo "github.com/google/cel-go/cel"
-	celconfig "k8s.io/apiserver/pkg/apis/cel"
 )
 
 // Shared is the file that a folder's policy.yaml names under shared. A rule that reads one of its variables gets all of them
@@ -99,11 +98,17 @@ func (e *Engine) ReadShared(ctx context.Context, r *Request, name string, into a
 	}
 	for _, g := range rules.gates {
 		i := slices.IndexFunc(g.variables[:g.rule.SharedCount()], func(v *gateVariable) bool { return v.reference == wanted })
-		if i < 0 || !g.applies(r, false) {
+		if i < 0 || !g.applies(r) {
 			continue
 		}
-		vars := rules.vars(r, rules.storage)
-		scope := vars.withVariables(ctx, vars.at(nil), g, new(uint64(celconfig.RuntimeCELCostBudget)))
+		vars, err := e.newVars(r)
+		if err == nil {
+			err = vars.readAhead(rules)
+		}
+		if err != nil {
+			return err
+		}
+		scope := vars.withVariables(ctx, vars.at(g), g, newBudget())
 		target := reflect.ValueOf(into).Elem()
 		value, err := scope.evaluate(g.variables[i]).ConvertToNative(target.Type())
 		if err != nil {

@@ -146,7 +146,7 @@ func TestEmptyFieldsOfARequestAreAbsent(t *testing.T) {
 	const expression = "expression: has(request.subResource) || has(request.requestSubResource) || has(request.userInfo.extra)"
 	request := scaleIn(t, nil)
 	request.Subresource = cel.Main
-	f, _ := cel.CompileOwnRule(admissionRule(t, "r", expression+" || has(request.userInfo.uid)")).Violation(t.Context(), request)
+	f, _ := cel.CompileUserRule(admissionRule(t, "r", expression+" || has(request.userInfo.uid)")).Violation(t.Context(), request)
 	if f.Outcome != cel.Deny {
 		t.Errorf("got %+v, want all fields to be absent", f)
 	}

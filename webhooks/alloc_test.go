@@ -22,10 +22,9 @@ func (n nowhere) WriteHeader(int)             {}
 // free is a judge that costs nothing.
 type free struct{}
 
-func (free) JudgeAs(context.Context, *cel.Request, bool) cel.Verdict {
+func (free) Judge(context.Context, *cel.Request) cel.Verdict {
 	return cel.Verdict{Outcome: cel.Allow}
 }
-func (free) LiveReads(*cel.Request) (map[string]cel.LiveTarget, error) { return nil, nil }
 
 // typical is a review of a scale-out as an API server sends it: both objects
 // with status and managed fields.

@@ -11,8 +11,6 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
-
-	"github.com/quorate/quorate/cel"
 )
 
 // AccessReviewer asks the API server what a user may do.
@@ -32,9 +30,8 @@ type access struct {
 	budget   budget
 	reviewer AccessReviewer
 
-	mu       sync.Mutex
-	answers  map[accessKey]answer
-	failures []string
+	mu      sync.Mutex
+	answers map[accessKey]answer
 }
 
 type accessKey struct{ user, verb, namespace, group, resource, subresource, name, path string }
@@ -59,10 +56,10 @@ func (a *access) Authorize(_ context.Context, attrs authorizer.Attributes) (auth
 	if a.answers == nil {
 		a.answers = map[accessKey]answer{}
 	}
-	a.answers[key] = got
 	if got.err != nil {
-		a.failures = append(a.failures, fmt.Sprintf("could not check whether %q may %s: %s; nothing was changed, try again", key.user, key, a.budget.cause(got.err)))
+		got.err = fmt.Errorf("could not check whether %q may %s: %s; nothing was changed, try again", key.user, key, a.budget.cause(got.err))
 	}
+	a.answers[key] = got
 	return got.decision, got.reason, got.err
 }
 
@@ -90,24 +87,6 @@ func decided(status authorizationv1.SubjectAccessReviewStatus) answer {
 		return answer{decision: authorizer.DecisionAllow, reason: status.Reason}
 	}
 	return answer{decision: authorizer.DecisionNoOpinion, reason: status.Reason}
-}
-
-// settle turns the verdict of rules that were not answered into rule errors. To
-// an expression a review that failed looks like a refusal, which would tell
-// people that they lack a right that nobody has looked up.
-func (a *access) settle(v cel.Verdict) cel.Verdict {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.failures) == 0 || v.Outcome == cel.RuleError {
-		return v
-	}
-	findings := make([]cel.Finding, 0, len(a.failures))
-	for _, f := range a.failures {
-		findings = append(findings, cel.Finding{Rule: accessReview, Outcome: cel.RuleError, Message: f})
-	}
-	settled := cel.VerdictOf(findings)
-	settled.Warnings = v.Warnings
-	return settled
 }
 
 func specOf(attrs authorizer.Attributes) (authorizationv1.SubjectAccessReviewSpec, error) {

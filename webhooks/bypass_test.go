@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -70,15 +69,17 @@ func sendReview(t *testing.T, g *Gate, path, body string, connection *tls.Connec
 	return review.Response
 }
 
-func withExceptionForAlice(t *testing.T) *fixture {
-	f := withOwnRule(t, v1alpha1.RuleDeny, "false")
-	f.options.Own.(fixedRules).OwnRules[0].Rule.Own.Exceptions = []v1alpha1.RuleException{
+func withExceptionForAlice(t *testing.T) *fixture { return withExceptionBeside(t, "true") }
+
+func withExceptionBeside(t *testing.T, builtIn string) *fixture {
+	return withUserRule(t, builtIn, v1alpha1.AdmissionRuleSpec{Expression: "false", Exceptions: []v1alpha1.RuleException{
 		{Name: "launch", Reason: "Ticket 7", Expires: metav1.NewTime(time.Now().Add(time.Hour)), Users: []string{"alice"}},
-	}
-	return f
+	}})
 }
 
-func withWarning(t *testing.T) *fixture { return withOwnRule(t, v1alpha1.RuleWarn, "false") }
+func withWarning(t *testing.T) *fixture {
+	return withUserRule(t, "true", v1alpha1.AdmissionRuleSpec{Action: v1alpha1.RuleWarn, Expression: "false"})
+}
 
 func TestEveryWayPastTheGateLeavesARecord(t *testing.T) {
 	const warned = `User "alice" (unverified) was only warned in a request to update this object: `
@@ -93,11 +94,8 @@ func TestEveryWayPastTheGateLeavesARecord(t *testing.T) {
 			`"exception"="launch" "reason"="Ticket 7" "expires"="2000-01-01T01:00:00Z" "message"="No. (own)"`},
 		{"a Warn rule", Path, withWarning, cel.ByWarning, "own", "own", "RuleViolated: " + warned + "No. (own)", `"message"="No. (own)"`},
 		{"the verb override", Path, func(t *testing.T) *fixture {
-			f := withOwnRule(t, v1alpha1.RuleDeny, "true")
-			f.judge.verdict = func(*cel.Request) cel.Verdict {
-				return cel.Verdict{Outcome: cel.Allow, Bypasses: []cel.Bypass{{Type: cel.ByOverride, Rule: "built-in", Object: "etcds/a"}}}
-			}
-			return f
+			const mayOverride = "authorizer.group('quorate.dev').resource('etcds').name('a').check('override').allowed()"
+			return withUserRule(t, mayOverride, v1alpha1.AdmissionRuleSpec{Expression: "true"})
 		}, cel.ByOverride, "built-in", "built-in",
 			`OverrideUsed: User "alice" (unverified) used the verb override on etcds/a to pass rule built-in in a request to update this object.`,
 			`"on"="etcds/a"`},
@@ -108,10 +106,10 @@ func TestEveryWayPastTheGateLeavesARecord(t *testing.T) {
 		}, cel.ByWarning, "built-in", "built-in", "RuleViolated: " + warned + "No. (built-in)", `"message"="No. (built-in)"`},
 		{"a failed check that only warns", WarnPath, func(t *testing.T) *fixture {
 			f := newFixture(t)
-			f.judge.readsErr = errors.New("broken")
+			f.judge.verdict = func(*cel.Request) cel.Verdict { return unreadable(cel.LiveTarget{Resource: "etcds", Namespace: "ns"}) }
 			return f
 		}, cel.ByWarning, liveRead, liveRead,
-			"RuleViolated: " + warned + "could not determine which objects to read for this request: broken (live-read)", "broken"},
+			"RuleViolated: " + warned + `could not read the etcds in namespace "ns": broken; nothing was changed, try again (live-read)`, "broken"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -147,9 +145,8 @@ func TestEveryWayPastTheGateLeavesARecord(t *testing.T) {
 
 func TestExceptionDoesNotLiftABuiltInRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withExceptionForAlice(t)
+		f := withExceptionBeside(t, "false")
 		left := f.keepRecords()
-		f.judge.verdict = denying(cel.Finding{Rule: "own", Outcome: cel.Deny})
 		response := f.ask(t, reviewOf(nil))
 		synctest.Wait()
 		if response.Allowed || response.AuditAnnotations["exceptions"] != "" || len(left.events) > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	admissionv1 "k8s.io/api/admission/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -21,17 +22,14 @@ const controller = "system:serviceaccount:quorate-system:quorate-controller"
 
 // judge records what it was asked and gives the verdict that it was told to.
 type judge struct {
-	mu       sync.Mutex
-	asked    []*cel.Request
-	as       []bool
-	verdict  func(*cel.Request) cel.Verdict
-	reads    map[string]cel.LiveTarget
-	readsErr error
+	mu      sync.Mutex
+	asked   []*cel.Request
+	verdict func(*cel.Request) cel.Verdict
 }
 
-func (j *judge) JudgeAs(_ context.Context, r *cel.Request, controller bool) cel.Verdict {
+func (j *judge) Judge(_ context.Context, r *cel.Request) cel.Verdict {
 	j.mu.Lock()
-	j.asked, j.as = append(j.asked, r), append(j.as, controller)
+	j.asked = append(j.asked, r)
 	j.mu.Unlock()
 	if j.verdict == nil {
 		return cel.Verdict{Outcome: cel.Allow}
@@ -39,8 +37,27 @@ func (j *judge) JudgeAs(_ context.Context, r *cel.Request, controller bool) cel.
 	return j.verdict(r)
 }
 
-func (j *judge) LiveReads(*cel.Request) (map[string]cel.LiveTarget, error) {
-	return j.reads, j.readsErr
+// engineOf compiles rules for updates and scale requests of Etcds. They need only an ID and an expression.
+func engineOf(t *testing.T, rules ...*cel.Rule) *cel.Engine {
+	t.Helper()
+	for _, r := range rules {
+		r.Resource, r.Layers, r.Subresources = "etcds", []cel.Layer{cel.LayerWebhook}, []string{cel.Main, cel.Scale}
+	}
+	definition := crd("Etcd", "etcds", nil)
+	definition.Spec.Versions[0].Schema = &apiextensionsv1.CustomResourceValidation{
+		OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{Type: "object"},
+	}
+	engine, err := cel.New(&cel.Catalogue{Group: "quorate.dev", Rules: rules}, []*apiextensionsv1.CustomResourceDefinition{definition})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return engine
+}
+
+// reading returns an engine with one rule, which declares the reads.
+func reading(t *testing.T, expression string, reads map[string]cel.LiveRead) *cel.Engine {
+	t.Helper()
+	return engineOf(t, &cel.Rule{ID: "reader", Expression: expression, Live: reads})
 }
 
 func (j *judge) last(t *testing.T) *cel.Request {

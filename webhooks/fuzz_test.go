@@ -23,20 +23,21 @@ type strict struct {
 	asked atomic.Int32
 }
 
-func (s *strict) JudgeAs(_ context.Context, r *cel.Request, _ bool) cel.Verdict {
+func (s *strict) Judge(_ context.Context, r *cel.Request) cel.Verdict {
 	s.asked.Add(1)
 	if problem := malformed(r); problem != nil {
 		s.t.Errorf("the rules were asked about %+v: %v", r, problem)
 		return cel.VerdictOf([]cel.Finding{{Rule: "strict", Outcome: cel.Deny, Message: problem.Error()}})
 	}
+	target := cel.LiveTarget{Resource: r.Resource, Namespace: r.Namespace, Name: r.Name}
+	if _, err := r.Cluster.Read(target); err != nil || r.Name == "unreadable" {
+		return unreadable(target)
+	}
 	return cel.Verdict{Outcome: cel.Allow}
 }
 
-func (s *strict) LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error) {
-	if r.Name == "unreadable" {
-		return nil, errors.New("planted")
-	}
-	return map[string]cel.LiveTarget{"x": {Resource: r.Resource, Namespace: r.Namespace, Name: r.Name}}, nil
+func unreadable(target cel.LiveTarget) cel.Verdict {
+	return cel.Verdict{Outcome: cel.RuleError, Unread: &cel.UnreadError{Causes: map[cel.LiveTarget]error{target: errors.New("broken")}}}
 }
 
 // malformed tells what a rule must never be asked about.

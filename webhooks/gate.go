@@ -16,25 +16,23 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/admission/live"
 	"github.com/quorate/quorate/internal/reservation"
 )
 
 // Judge is the rule engine as the gate needs it.
 type Judge interface {
-	// JudgeAs gives the verdict; for the controller, rules that bind all but the
-	// controller are left out.
-	JudgeAs(ctx context.Context, r *cel.Request, controller bool) cel.Verdict
-	// LiveReads tells what must be read before this request can be judged.
-	LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error)
+	// Judge gives the verdict of the built-in rules and the AdmissionRules.
+	Judge(ctx context.Context, r *cel.Request) cel.Verdict
 	// ReadShared evaluates a variable that the rules for a request share.
 	ReadShared(ctx context.Context, r *cel.Request, name string, into any) error
 }
 
-// Options are what a Gate is made of. All but Own, Pods, Namespaces, Reservations, Events, Budget and Log are required.
+// Options are what a Gate is made of. All but UserRules, Pods, Namespaces, Reservations, Events, Budget and Log are required.
 type Options struct {
 	Judge Judge
-	// Own enforces AdmissionRules. Without it, requests for that kind are refused.
-	Own       OwnRules
+	// UserRules is required if Judge has AdmissionRules. Without it, requests for that kind are refused.
+	UserRules UserRules
 	Resources Resources
 	Live      Live
 	Access    AccessReviewer
@@ -63,9 +61,10 @@ var ErrIncomplete = errors.New("incomplete webhook options")
 // between two requests, and bounds those that are under way.
 type Gate struct {
 	judge      Judge
-	own        OwnRules
+	userRules  UserRules
 	known      Resources
 	live       Live
+	labels     live.NamespaceLabels
 	access     AccessReviewer
 	controller identity
 	limit      time.Duration
@@ -101,9 +100,12 @@ func New(o Options) (*Gate, error) {
 	}
 	g := &Gate{
 		pods: o.Pods, namespaces: o.Namespaces,
-		judge: o.Judge, own: o.Own, known: o.Resources, live: o.Live, access: o.Access,
+		judge: o.Judge, userRules: o.UserRules, known: o.Resources, live: o.Live, access: o.Access,
 		controller: identity(o.Controller), limit: o.Budget, metrics: o.Metrics, log: o.Log,
 		inflight: newInflight(), events: newEventSender(o.Events, o.Resources, clock.RealClock{}, o.Log), now: time.Now,
+	}
+	if o.UserRules != nil {
+		g.labels = o.UserRules.NamespaceLabels
 	}
 	if o.Reservations != nil {
 		g.reservations = &reservation.Book{Live: o.Reservations, Writer: o.Reservations}
@@ -141,13 +143,13 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 		return g.checkRule(review, r, res)
 	}
 	b := newBudget(g.limit)
-	controller := g.controller.is(r.User)
+	r.IsController = g.controller.is(r.User)
 	var verdict cel.Verdict
 	if disruptionOf(r) != "" {
-		reserves := g.reservations != nil && !review.isOnlyWarned && !controller
+		reserves := g.reservations != nil && !review.isOnlyWarned && !r.IsController
 		verdict, err = disruptionReview{Gate: g, budget: b, request: r, resource: res, reserves: reserves}.judgeAndReserve(ctx)
-	} else if err = g.complete(ctx, b, r, res); err == nil {
-		verdict = g.judged(ctx, b, r, controller)
+	} else if err = g.readParents(ctx, b, r, res); err == nil {
+		verdict, err = g.judged(ctx, b, r, g.connect(ctx, b, r))
 	}
 	if err != nil {
 		return nil, err
@@ -156,47 +158,38 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 		verdict.Warnings = append(slices.Clip(verdict.Warnings), advice(res.kind.GroupKind(), r)...)
 		verdict.Warnings = append(verdict.Warnings, g.storageClassAdvice(ctx, b, res.kind.GroupKind(), r)...)
 	}
-	if g.own != nil && !controller && res.builtIn == "" {
-		verdict = g.addOwnRules(ctx, b, r, verdict)
-	}
-	g.record(review, r, verdict, controller)
+	g.record(review, r, verdict)
 	response := respondTo(r, res, verdict)
 	auditOrder(response, r)
-	if controller {
+	if r.IsController {
 		response.AuditAnnotations[auditExempt] = r.User.Username
 	}
 	return response, nil
 }
 
-// complete adds to the request what the review does not carry.
-func (g *Gate) complete(ctx context.Context, b budget, r *cel.Request, res resource) error {
-	if r.Subresource == cel.Scale {
-		if err := g.readParents(ctx, b, r, res); err != nil {
-			return err
-		}
-	}
-	targets, err := g.judge.LiveReads(r)
-	if err != nil {
-		return refuseBroken(liveRead, "could not determine which objects to read for this request: %v", err)
-	}
-	r.Live, err = g.readLive(ctx, b, targets)
-	return err
+// connect lets a request's rules ask the API server, for as long as the budget lasts.
+func (g *Gate) connect(ctx context.Context, b budget, r *cel.Request) *live.Reader {
+	reader := &live.Reader{Context: ctx, Deadline: b.until, Objects: g.live, Labels: g.labels}
+	r.Cluster, r.Authorizer = reader, &access{ctx: ctx, budget: b, reviewer: g.access}
+	r.Now, r.UserRulesDeadline = g.now(), b.until
+	return reader
 }
 
-// judged asks the rules, and times them.
-func (g *Gate) judged(ctx context.Context, b budget, r *cel.Request, controller bool) cel.Verdict {
-	who := &access{ctx: ctx, budget: b, reviewer: g.access}
-	r.Authorizer = who
-	start := time.Now()
-	verdict := g.judge.JudgeAs(ctx, r, controller)
-	g.metrics.evaluated(time.Since(start))
-	return who.settle(verdict)
+// judged asks the rules, and times them. It refuses a request for which the live state could not be read.
+func (g *Gate) judged(ctx context.Context, b budget, r *cel.Request, reader *live.Reader) (cel.Verdict, error) {
+	start, waited := time.Now(), reader.Waited()
+	verdict := g.judge.Judge(ctx, r)
+	if verdict.Unread != nil {
+		return verdict, unread(b, verdict.Unread.Causes)
+	}
+	g.metrics.evaluated(time.Since(start) - (reader.Waited() - waited))
+	return verdict, nil
 }
 
 // record counts a verdict, logs a refusal, and notes the rules that the request got past.
-func (g *Gate) record(review *reviewRequest, r *cel.Request, v cel.Verdict, controller bool) {
+func (g *Gate) record(review *reviewRequest, r *cel.Request, v cel.Verdict) {
 	review.bypasses = slices.Clip(v.Bypasses)
-	if controller {
+	if r.IsController {
 		g.metrics.exempted()
 	}
 	for _, f := range v.Audited {

@@ -28,8 +28,7 @@ func TestController(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)
 			response := f.ask(t, reviewOf(fields{"userInfo": tt.user}))
-			f.judge.last(t)
-			if got := f.judge.as[0]; got != tt.exempt {
+			if got := f.judge.last(t).IsController; got != tt.exempt {
 				t.Errorf("judged as the controller: %t, want %t", got, tt.exempt)
 			}
 			want := ""

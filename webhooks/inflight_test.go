@@ -33,7 +33,7 @@ func newGathering() *gathering {
 	return &gathering{release: make(chan struct{}), entered: make(chan struct{}, 1000)}
 }
 
-func (j *gathering) JudgeAs(context.Context, *cel.Request, bool) cel.Verdict {
+func (j *gathering) Judge(context.Context, *cel.Request) cel.Verdict {
 	n := j.now.Add(1)
 	for seen := j.most.Load(); n > seen && !j.most.CompareAndSwap(seen, n); seen = j.most.Load() {
 	}

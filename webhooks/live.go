@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/cel"
@@ -18,74 +15,20 @@ import (
 // cache.
 type Live = kube.Reader
 
-// failedRead is a live read without an answer.
-type failedRead struct {
-	target cel.LiveTarget
-	err    error
-}
-
-// readLive reads what the rules want to know of the world, all at once. A
-// missing object is null; anything that could not be read refuses the request,
-// since a rule must not judge a world that it has not seen.
-func (g *Gate) readLive(ctx context.Context, b budget, targets map[string]cel.LiveTarget) (map[string]any, error) {
-	if len(targets) == 0 {
-		return nil, nil
-	}
-	ctx, cancel := b.bound(ctx)
-	defer cancel()
-	var (
-		mu     sync.Mutex
-		wg     sync.WaitGroup
-		values = make(map[string]any, len(targets))
-		failed []failedRead
-	)
-	for name, target := range targets {
-		wg.Go(func() {
-			value, err := kube.Read(ctx, g.live, target)
-			mu.Lock()
-			defer mu.Unlock()
-			values[name] = value
-			if err != nil {
-				failed = append(failed, failedRead{target, err})
-			}
-		})
-	}
-	wg.Wait()
-	if len(failed) > 0 {
-		return nil, unread(b, failed...)
-	}
-	return values, nil
-}
-
-// unread refuses a request for want of an answer, in the same words whichever
-// read failed first.
-func unread(b budget, failed ...failedRead) error {
-	parts := make([]string, 0, len(failed))
-	for _, f := range failed {
-		parts = append(parts, fmt.Sprintf("could not read %s: %s", described(f.target), b.cause(f.err)))
-	}
-	slices.Sort(parts)
-	return refuseForNow(liveRead, "%s; nothing was changed, %s", strings.Join(parts, "; "), remedy(failed))
-}
-
-// remedy advises no retry for a namespace that is too large, because a retry does not make it smaller.
-func remedy(failed []failedRead) string {
-	for _, f := range failed {
-		if errors.Is(f.err, kube.ErrTooMany) {
-			return fmt.Sprintf("and retrying will not help until you delete %s that are no longer needed, such as completed operations", f.target.Resource)
-		}
-		if errors.Is(f.err, dial.ErrTooLong) {
-			return "and retrying will not help until you delete or shrink the largest objects; check their labels and annotations"
+// unread refuses a request for want of an answer. It advises no retry for a namespace that is too large, because a retry does not
+// make it smaller.
+func unread(b budget, causes map[cel.LiveTarget]error) error {
+	explained, remedy := &cel.UnreadError{Causes: map[cel.LiveTarget]error{}}, "try again"
+	for target, err := range causes {
+		explained.Causes[target] = errors.New(b.cause(err))
+		if errors.Is(err, kube.ErrTooMany) {
+			remedy = fmt.Sprintf("and retrying will not help until you delete %s that are no longer needed, such as completed operations",
+				target.Resource)
+		} else if errors.Is(err, dial.ErrTooLong) {
+			remedy = "and retrying will not help until you delete or shrink the largest objects; check their labels and annotations"
 		}
 	}
-	return "try again"
-}
-
-func described(t cel.LiveTarget) string {
-	if t.Name == "" {
-		return fmt.Sprintf("the %s in namespace %q", t.Resource, t.Namespace)
-	}
-	return fmt.Sprintf("%s %q in namespace %q", t.Resource, t.Name, t.Namespace)
+	return refuseForNow(liveRead, "%v; nothing was changed, %s", explained, remedy)
 }
 
 // DefaultBudget is what a verdict may spend on asking the API server, all

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,15 +13,16 @@ import (
 )
 
 var (
-	cluster  = cel.LiveTarget{Resource: "talosclusters", Namespace: "ns", Name: "c"}
-	machines = cel.LiveTarget{Resource: "talosmachines", Namespace: "ns"}
+	cluster  = cel.LiveRead{Resource: "talosclusters", Name: "'c'"}
+	machines = cel.LiveRead{Resource: "talosmachines"}
 )
 
 // What the rules want to know reaches them under its name.
 func TestLiveReads(t *testing.T) {
 	f := newFixture(t)
 	one, list := map[string]any{"kind": "TalosCluster"}, []any{map[string]any{"kind": "TalosMachine"}}
-	f.judge.reads = map[string]cel.LiveTarget{"cluster": cluster, "machines": machines, "gone": {Resource: "talosclusters", Namespace: "ns", Name: "gone"}}
+	f.options.Judge = reading(t, "live.cluster.kind == 'TalosCluster' && live.machines == [{'kind': 'TalosMachine'}] && live.gone == null",
+		map[string]cel.LiveRead{"cluster": cluster, "machines": machines, "gone": {Resource: "talosclusters", Name: "'gone'"}})
 	f.world.get = func(_ context.Context, resource, namespace, name string) (map[string]any, bool, error) {
 		return one, resource == "talosclusters" && namespace == "ns" && name == "c", nil
 	}
@@ -35,16 +35,12 @@ func TestLiveReads(t *testing.T) {
 	if response := f.ask(t, reviewOf(nil)); !response.Allowed {
 		t.Fatalf("refused: %+v", plainOf(response.Result))
 	}
-	want := map[string]any{"cluster": one, "machines": list, "gone": nil}
-	if got := f.judge.last(t).Live; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
 }
 
 // The reads run at the same time: each waits here until all have begun.
 func TestLiveReadsAreConcurrent(t *testing.T) {
 	f := newFixture(t)
-	f.judge.reads = map[string]cel.LiveTarget{"cluster": cluster, "machines": machines}
+	f.options.Judge = reading(t, "true", map[string]cel.LiveRead{"cluster": cluster, "machines": machines})
 	var begun atomic.Int32
 	all := make(chan struct{})
 	meet := func(ctx context.Context) error {
@@ -73,43 +69,39 @@ func TestLiveReadsThatFail(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name  string
-		reads map[string]cel.LiveTarget
-		err   error
+		reads map[string]cel.LiveRead
 		world world
 		want  plain
 	}{
-		{"an object", map[string]cel.LiveTarget{"cluster": cluster}, nil,
+		{"an object", map[string]cel.LiveRead{"cluster": cluster},
 			world{get: func(context.Context, string, string, string) (map[string]any, bool, error) {
 				return nil, false, errors.New("connection refused")
 			}},
 			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": connection refused; nothing was changed, try again (live-read)`}},
-		{"two", map[string]cel.LiveTarget{"machines": machines, "cluster": cluster}, nil,
+		{"two", map[string]cel.LiveRead{"machines": machines, "cluster": cluster},
 			world{get: func(context.Context, string, string, string) (map[string]any, bool, error) {
 				return nil, false, errors.New("connection refused")
 			}, list: func(context.Context, string, string) ([]any, error) { return nil, errors.New("forbidden") }},
 			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": connection refused; could not read the talosmachines in namespace "ns": forbidden; nothing was changed, try again (live-read)`}},
-		{"more than fit", map[string]cel.LiveTarget{"operations": {Resource: "talosoperations", Namespace: "ns"}}, nil,
+		{"more than fit", map[string]cel.LiveRead{"operations": {Resource: "talosoperations"}},
 			world{list: func(context.Context, string, string) ([]any, error) {
 				return nil, fmt.Errorf("list: %w: more than 10000", kube.ErrTooMany)
 			}},
 			plain{503, "ServiceUnavailable", `could not read the talosoperations in namespace "ns": list: too many objects: more than 10000; nothing was changed, and retrying will not help until you delete talosoperations that are no longer needed, such as completed operations (live-read)`}},
-		{"in time", map[string]cel.LiveTarget{"cluster": cluster}, nil, world{get: waiting},
+		{"in time", map[string]cel.LiveRead{"cluster": cluster}, world{get: waiting},
 			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": no response from the API server within 20ms; nothing was changed, try again (live-read)`}},
-		{"by a crash", map[string]cel.LiveTarget{"machines": machines}, nil,
+		{"by a crash", map[string]cel.LiveRead{"machines": machines},
 			world{list: func(context.Context, string, string) ([]any, error) { panic("planted") }},
 			plain{503, "ServiceUnavailable", `could not read the talosmachines in namespace "ns": the reader crashed: planted; nothing was changed, try again (live-read)`}},
-		{"before they begin", nil, errors.New("no such key: spec"), world{},
-			plain{500, "InternalError", "could not determine which objects to read for this request: no such key: spec (live-read)"}},
+		{"before they begin", map[string]cel.LiveRead{"cluster": {Resource: "talosclusters", Name: "self.nothing"}}, world{},
+			plain{500, "InternalError", "rule engine could not be evaluated: rule reader: resolve live.cluster: no such key: nothing"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)
-			f.judge.reads, f.judge.readsErr, *f.world, f.options.Budget = tt.reads, tt.err, tt.world, 20*time.Millisecond
+			f.options.Judge, *f.world, f.options.Budget = reading(t, "true", tt.reads), tt.world, 20*time.Millisecond
 			response := f.ask(t, reviewOf(nil))
 			if got := plainOf(response.Result); response.Allowed || got != tt.want {
 				t.Errorf("allowed=%t with\n%+v, want\n%+v", response.Allowed, got, tt.want)
-			}
-			if len(f.judge.asked) > 0 {
-				t.Error("the rules were asked")
 			}
 		})
 	}
@@ -119,7 +111,7 @@ func TestLiveReadsThatFail(t *testing.T) {
 // leaves room within the webhook's 5 seconds.
 func TestBudgetIsShared(t *testing.T) {
 	f := newFixture(t)
-	f.judge.reads = map[string]cel.LiveTarget{"cluster": cluster}
+	f.options.Judge = reading(t, "true", map[string]cel.LiveRead{"cluster": cluster})
 	var deadlines []time.Time
 	f.world.get = func(ctx context.Context, _, _, _ string) (map[string]any, bool, error) {
 		deadline, _ := ctx.Deadline()

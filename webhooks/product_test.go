@@ -66,19 +66,14 @@ type watchedEngine struct {
 	faults []error
 }
 
-func (e *watchedEngine) JudgeAs(ctx context.Context, r *cel.Request, controller bool) cel.Verdict {
+func (e *watchedEngine) Judge(ctx context.Context, r *cel.Request) cel.Verdict {
 	e.asked++
-	v := e.Engine.JudgeAs(ctx, r, controller)
-	e.faults = append(e.faults, verdictFaults(r, v)...)
-	return v
-}
-
-func (e *watchedEngine) LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error) {
-	targets, err := e.Engine.LiveReads(r)
-	if err != nil && crashText(err.Error()) {
-		e.faults = append(e.faults, err)
+	v := e.Engine.Judge(ctx, r)
+	// A hostile object may have no name for a live read, and a read may fail.
+	if v.Unread == nil && (len(v.Findings) == 0 || !strings.Contains(v.Findings[0].Message, ": resolve live.")) {
+		e.faults = append(e.faults, verdictFaults(r, v)...)
 	}
-	return targets, err
+	return v
 }
 
 // verdictFaults are an allowance of what no rule must be asked about, and a

@@ -21,7 +21,6 @@ const (
 	badObject          = "bad-object"
 	parentNotFound     = "parent-not-found"
 	liveRead           = "live-read"
-	accessReview       = "access-review"
 	notReserved        = "not-reserved"
 	gateCrashed        = "gate-crashed"
 	gateBusy           = "gate-busy"

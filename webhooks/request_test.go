@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
@@ -103,7 +104,7 @@ func TestKnownRequests(t *testing.T) {
 				t.Fatalf("refused: %+v", plainOf(response.Result))
 			}
 			got := *f.judge.last(t)
-			got.Authorizer = nil
+			got.Authorizer, got.Cluster, got.Now, got.UserRulesDeadline = nil, nil, time.Time{}, time.Time{}
 			want := cel.Request{Operation: "UPDATE", Resource: "etcds", Namespace: "ns", Name: "a", Object: object(3), OldObject: object(3)}
 			want.User.Username, want.User.Groups = "alice", []string{"dev"}
 			tt.want(&want)

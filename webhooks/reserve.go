@@ -138,30 +138,36 @@ func (d disruptionReview) judgeFor(ctx context.Context, etcd client.ObjectKey) (
 				d.budget.cause(err), d.wayOut())
 		}
 	}
-	if err := d.complete(ctx, d.budget, r, d.resource); err != nil {
-		if unread, ok := errors.AsType[*refusal](err); ok && d.request.Resource == nodeResource {
-			cause := strings.TrimSuffix(unread.message, " ("+unread.id+")")
-			err = refuseForNow(unread.id, "%s, or skip all checks of this Node with: %s", cause, d.overrideCommand())
+	reader := d.connect(ctx, d.budget, r)
+	if reserves {
+		if c.present, err = d.presentObjects(ctx, r); err != nil {
+			return cel.Verdict{}, c, d.withOverride(err)
 		}
-		return cel.Verdict{}, c, err
+		r.Now = d.now() // The reads have taken time.
+		c.at, r.Reservations = r.Now, c.record.Open(c.present, r.Now)
 	}
-	if r.Now = d.now(); !reserves {
-		return d.judged(ctx, d.budget, r, d.controller.is(r.User)), c, nil
-	}
-	if c.present, err = d.presentObjects(ctx, r); err != nil {
-		return cel.Verdict{}, c, err
-	}
-	c.at, r.Reservations = r.Now, c.record.Open(c.present, r.Now)
-	verdict := d.judged(ctx, d.budget, r, false)
-	if verdict.Outcome == cel.Allow {
+	verdict, err := d.judged(ctx, d.budget, r, reader)
+	if reserves && verdict.Outcome == cel.Allow {
 		c.etcd, c.wanted, err = d.wantedReservations(ctx, r)
 	}
-	return verdict, c, err
+	return verdict, c, d.withOverride(err)
+}
+
+// withOverride adds the way out to the refusal of a request for a Node.
+func (d disruptionReview) withOverride(err error) error {
+	if no, ok := errors.AsType[*refusal](err); ok && d.request.Resource == nodeResource {
+		cause := strings.TrimSuffix(no.message, " ("+no.id+")")
+		return refuseForNow(no.id, "%s, or skip all checks of this Node with: %s", cause, d.overrideCommand())
+	}
+	return err
 }
 
 func (d disruptionReview) presentObjects(ctx context.Context, r *cel.Request) (reservation.Present, error) {
 	var uids []string
 	err := d.judge.ReadShared(ctx, r, presentVariable, &uids)
+	if failed, ok := errors.AsType[*cel.UnreadError](err); ok {
+		return nil, unread(d.budget, failed.Causes)
+	}
 	present := reservation.Present{}
 	for _, uid := range uids {
 		present[types.UID(uid)] = true

@@ -17,6 +17,9 @@ import (
 // another: then somebody was faster, the API server will find the conflict and
 // ask again, and a verdict on the outdated parent would be worth nothing.
 func (g *Gate) readParents(ctx context.Context, b budget, r *cel.Request, res resource) error {
+	if r.Subresource != cel.Scale {
+		return nil
+	}
 	replicas, err := replicasOf(r.Object)
 	if err != nil {
 		return err
@@ -26,7 +29,7 @@ func (g *Gate) readParents(ctx context.Context, b budget, r *cel.Request, res re
 	parent, found, err := g.live.Get(ctx, r.Resource, r.Namespace, r.Name)
 	switch {
 	case err != nil:
-		return unread(b, failedRead{cel.LiveTarget{Resource: r.Resource, Namespace: r.Namespace, Name: r.Name}, err})
+		return unread(b, map[cel.LiveTarget]error{{Resource: r.Resource, Namespace: r.Namespace, Name: r.Name}: err})
 	case !found:
 		return refuseMissing(parentNotFound, "scaling %s %q is refused because the object no longer exists in namespace %q", r.Resource, r.Name, r.Namespace)
 	}

@@ -17,13 +17,6 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// listing is a judge that needs a list of the request's namespace.
-type listing struct{ free }
-
-func (listing) LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error) {
-	return map[string]cel.LiveTarget{"machines": {Resource: "talosmachines", Namespace: r.Namespace}}, nil
-}
-
 // readingGate reads from an API server that calls before ahead of each empty list.
 func readingGate(t *testing.T, before func(http.ResponseWriter, *http.Request)) *Gate {
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -37,7 +30,8 @@ func readingGate(t *testing.T, before func(http.ResponseWriter, *http.Request)) 
 		t.Fatal(err)
 	}
 	f := newFixture(t)
-	f.options.Judge, f.options.Live, f.options.Budget = listing{}, live, time.Minute
+	f.options.Judge = reading(t, "true", map[string]cel.LiveRead{"machines": machines})
+	f.options.Live, f.options.Budget = live, time.Minute
 	return f.gate(t)
 }
 

@@ -144,7 +144,7 @@ func (j *catalogueJudge) judge(ctx context.Context, s *subject) cel.Verdict {
 // lacks returns what makes a rule's verdict worthless.
 func (j *catalogueJudge) lacks(s *subject, rule *cel.Rule, objects bool) (_ need, ok bool) {
 	switch match := j.catalogue.Match; {
-	case len(rule.Live) > 0:
+	case len(rule.Live) > 0, j.reads[rule].variable("facts"):
 		return needsLive, true
 	case match != nil && len(match.Conditions) > 0: // They are part of the generated policies.
 		return needsServer, true
@@ -186,13 +186,14 @@ func (c *checker) addOwnRule(own *ownRule) {
 	if !c.isGiven(own.manifest) {
 		c.warnOfOwnRule(own)
 	}
-	c.judges = append(c.judges, c.ownJudge(cel.CompileOwnRule(own.object)))
+	c.judges = append(c.judges, c.ownJudge(cel.CompileUserRule(own.object)))
 }
 
-func (c *checker) ownJudge(own *cel.CompiledRule) manifestJudge {
+func (c *checker) ownJudge(own *cel.UserRule) manifestJudge {
 	rule, reads := own.Rule, readsOfRule(own.Rule)
 	selector := rule.Own.NamespaceSelector.LabelSelector()
 	byName, readsLabels := onlyByName(selector)
+	engine := new(cel.Engine).WithUserRules(own)
 	return func(ctx context.Context, s *subject) cel.Verdict {
 		namespace, isKnown := c.namespaceLabels(s.request.Namespace)
 		if !isKnown && !selects(byName, namespace) || isKnown && !selects(selector, namespace) ||
@@ -216,7 +217,7 @@ func (c *checker) ownJudge(own *cel.CompiledRule) manifestJudge {
 			r.User = anyUser
 		}
 		if rule.ExceptionFor(&r) != nil { // It admits the request whatever the live state and the permissions are.
-			return cel.OwnRules{own}.Judge(ctx, &r)
+			return engine.Judge(ctx, &r)
 		}
 		f, violated := own.Violation(ctx, &r)
 		if violated && (f.Outcome == cel.RuleError && cluster.wasRead || s.lacksStatus(reads)) {
@@ -226,7 +227,7 @@ func (c *checker) ownJudge(own *cel.CompiledRule) manifestJudge {
 		if e := exceptionForSomeUser(rule, r); violated && c.User == nil && e != nil {
 			c.warn(s.source().at(), fmt.Sprintf("the exception %s of rule %s admits this request for some users; set --as", e.Name, rule.ID))
 		}
-		v, readPermissions := withAnyPermissions(ctx, r, cel.OwnRules{own}.Judge)
+		v, readPermissions := withAnyPermissions(ctx, r, engine.Judge)
 		c.notePartial(s, rule.ID, reads, readPermissions)
 		return v
 	}

@@ -50,7 +50,7 @@ func predictOwn(ctx context.Context, t *trial) (_ cel.Verdict, reason string) {
 	if selector, set := t.rule.Own.NamespaceSelector.LabelSelector(), labels.Set(t.request.NamespaceLabels); !selects(selector, set) {
 		reason = fmt.Sprintf("the namespace has the labels %s, which do not match %s", set, metav1.FormatLabelSelector(selector))
 	}
-	return cel.OwnRules{cel.CompileOwnRule(object)}.Judge(ctx, t.request), reason
+	return new(cel.Engine).WithUserRules(cel.CompileUserRule(object)).Judge(ctx, t.request), reason
 }
 
 // assumptions describes what the rule reads from a cluster and the case does not give.

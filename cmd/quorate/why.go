@@ -1,29 +1,25 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/resource"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/admission/doctor"
-	"github.com/quorate/quorate/internal/admission/userrules"
+	"github.com/quorate/quorate/internal/admission/live"
 	"github.com/quorate/quorate/internal/admission/why"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/manifests"
@@ -169,7 +165,7 @@ func unparsed(files []string, err error) error {
 }
 
 func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
-	gate, err := ownGate()
+	gate, err := builtInGate()
 	if err != nil {
 		return why.Config{}, err
 	}
@@ -181,7 +177,7 @@ func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
 	if err != nil {
 		return why.Config{}, err
 	}
-	live, err := kube.NewLive(config, v1alpha1.GroupVersion)
+	objects, err := kube.NewLive(config, v1alpha1.GroupVersion)
 	if err != nil {
 		return why.Config{}, err
 	}
@@ -189,20 +185,12 @@ func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
 	if err != nil {
 		return why.Config{}, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
-	gate.Own = func(ctx context.Context, r *cel.Request) (cel.Verdict, error) {
-		rules, err := userrules.List(ctx, live)
-		if apierrors.IsNotFound(err) { // The installed version has no AdmissionRules.
-			err = nil
-		}
-		request := *r
-		request.Now, request.Cluster = time.Now(), userrules.NewReader(ctx, live, userrules.LabelsFrom(client))
-		return rules.Judge(ctx, &request), err
-	}
-	return why.Config{Server: server, Live: live, Gate: gate}, nil
+	gate.Labels = live.LabelsFrom(client)
+	return why.Config{Server: server, Live: objects, Gate: gate}, nil
 }
 
-// ownGate compiles the rules that this binary carries.
-func ownGate() (*why.Gate, error) {
+// builtInGate compiles the rules that this binary carries.
+func builtInGate() (*why.Gate, error) {
 	catalogue, err := policy.LoadRules(policy.EmbeddedRules)
 	if err != nil {
 		return nil, err

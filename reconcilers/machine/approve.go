@@ -8,10 +8,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/clock"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/admission/live"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
@@ -25,6 +27,7 @@ type approver struct {
 	dial    Dial
 	judge   Judge
 	objects kube.Reader
+	clock   clock.PassiveClock
 }
 
 var (
@@ -138,27 +141,39 @@ func (a *approver) evaluateRules(ctx context.Context) (cel.Verdict, error) {
 		return cel.Verdict{}, fmt.Errorf("evaluate the admission rules for the machine: %w", err)
 	}
 	object["apiVersion"], object["kind"] = v1alpha1.GroupVersion.String(), "TalosMachine"
-	request := &cel.Request{Operation: cel.Delete, Resource: "talosmachines", Namespace: m.Namespace, Name: m.Name, OldObject: object, Live: map[string]any{}}
-	targets, err := a.judge.LiveReads(request)
-	if err != nil {
-		return cel.Verdict{}, fmt.Errorf("evaluate the admission rules for the machine: %w", err)
-	}
-	for name, target := range targets {
-		if request.Live[name], err = kube.Read(ctx, a.objects, target); err != nil {
-			return cel.Verdict{}, fmt.Errorf("read %s for the admission rules: %w", target.Resource, err)
-		}
+	request := &cel.Request{
+		Operation: cel.Delete, Resource: v1alpha1.ResourceTalosMachines, Namespace: m.Namespace, Name: m.Name, OldObject: object,
+		Now: a.clock.Now(), Cluster: &live.Reader{Context: ctx, Objects: a.objects},
 	}
 	if a.state.view != nil {
 		useLiveMembers(request, a.state)
 	}
-	return a.judge.JudgeAs(ctx, request, false), nil
+	verdict := a.judge.Judge(ctx, request)
+	if verdict.Unread != nil {
+		return cel.Verdict{}, fmt.Errorf("evaluate the admission rules for the machine: %w", verdict.Unread)
+	}
+	return verdict, nil
+}
+
+// withMembers shows the rules a TalosCluster whose status has these members.
+type withMembers struct {
+	cel.ClusterReader
+	members []guard.Member
+}
+
+func (w withMembers) Read(target cel.LiveTarget) (any, error) {
+	found, err := w.ClusterReader.Read(target)
+	if cluster, ok := found.(map[string]any); ok && target.Resource == v1alpha1.ResourceTalosClusters {
+		cluster = runtime.DeepCopyJSON(cluster) // Reads run beside each other, and share their results.
+		setStatusField(cluster, "members", unstructuredMembers(w.members))
+		return cluster, err
+	}
+	return found, err
 }
 
 // useLiveMembers replaces the members that the statuses in a request report with the live ones.
 func useLiveMembers(request *cel.Request, s *observed) {
-	if cluster, ok := request.Live["cluster"].(map[string]any); ok {
-		setStatusField(cluster, "members", unstructuredMembers(s.view.Members))
-	}
+	request.Cluster = withMembers{request.Cluster, s.view.Members}
 	if target, _, listed := s.target(); listed {
 		// machine-delete-is-endpoint compares the peer URLs with the cluster endpoint. The recorded ones may be missing or outdated.
 		member := map[string]any{"id": string(etcd.FormatID(target.ID))}

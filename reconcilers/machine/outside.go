@@ -80,8 +80,7 @@ func LockBy(l *lease.Locks) Lock { return cycle.LockBy[Hold](l) }
 
 // Judge has the admission rules.
 type Judge interface {
-	LiveReads(*cel.Request) (map[string]cel.LiveTarget, error)
-	JudgeAs(ctx context.Context, r *cel.Request, controller bool) cel.Verdict
+	Judge(ctx context.Context, r *cel.Request) cel.Verdict
 }
 
 // Drainer takes one look at a Node, and evicts what is to go.

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/admission/live"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/manifests"
 )
@@ -84,22 +85,13 @@ func newEngine(t *testing.T) *cel.Engine {
 }
 
 // admission is what the webhook says of the DELETE.
-func admission(t *testing.T, engine *cel.Engine, live kube.Reader, m *v1alpha1.TalosMachine) cel.Verdict {
+func admission(t *testing.T, engine *cel.Engine, objects kube.Reader, m *v1alpha1.TalosMachine) cel.Verdict {
 	t.Helper()
 	request := &cel.Request{
 		Operation: cel.Delete, Resource: "talosmachines", Namespace: "default", Name: m.Name,
-		OldObject: object(t, m, "TalosMachine"), Live: map[string]any{},
+		OldObject: object(t, m, "TalosMachine"), Cluster: &live.Reader{Context: t.Context(), Objects: objects},
 	}
-	targets, err := engine.LiveReads(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, target := range targets {
-		if request.Live[name], err = kube.Read(t.Context(), live, target); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return engine.JudgeAs(t.Context(), request, false)
+	return engine.Judge(t.Context(), request)
 }
 
 func object(t *testing.T, o any, kind string) map[string]any {

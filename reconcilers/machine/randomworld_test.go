@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/clock"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -51,7 +52,7 @@ func (w *randomWorld) List(context.Context, string, string) (out []any, err erro
 
 func (w *randomWorld) approver(engine *cel.Engine) *approver {
 	m := w.machines[0].DeepCopy()
-	a := (&Reconciler{Judge: engine, Objects: w, Log: logr.Discard()}).newParts(m).approver
+	a := (&Reconciler{Judge: engine, Objects: w, Clock: clock.RealClock{}, Log: logr.Discard()}).newParts(m).approver
 	a.state.cluster, a.state.machines = w.cluster, w.machines
 	if w.cluster != nil && w.cluster.DeletionTimestamp == nil {
 		a.state.view = &etcd.View{Members: w.members}

@@ -133,7 +133,7 @@ func (r *Reconciler) newParts(m *v1alpha1.TalosMachine) *parts {
 	p.observer = &observer{state: s, out: out, live: r.Live, plane: r.Plane}
 	p.resolver = &resolver{state: s, out: out, dial: r.Dial, local: Kubernetes{Reader: r.Live, Drainer: r.Drainer}, elsewhere: r.Elsewhere}
 	p.inspector = &inspector{state: s, out: out, plane: r.Plane, dial: r.Dial, resolver: p.resolver}
-	p.approver = &approver{state: s, out: out, dial: r.Dial, judge: r.Judge, objects: r.Objects}
+	p.approver = &approver{state: s, out: out, dial: r.Dial, judge: r.Judge, objects: r.Objects, clock: r.Clock}
 	p.evacuator = &evacuator{state: s, out: out, actor: p.actor, evacuate: r.Evacuate}
 	p.remover = &memberRemover{state: s, out: out, actor: p.actor, observer: p.observer, approver: p.approver, dial: r.Dial, lock: r.Lock, client: r.Client, clock: r.Clock}
 	p.finisher = &finisher{state: s, out: out, actor: p.actor, approver: p.approver, client: r.Client, clock: r.Clock, memories: &r.memories}

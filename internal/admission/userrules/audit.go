@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/admission/live"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -205,7 +206,8 @@ func (c *checker) Visit(namespace string, object map[string]any) error {
 		c.dropReader()
 		c.reads = &kube.Hold{}
 		c.reads.Context, c.cancel = context.WithTimeout(c.ctx, namespaceTimeout-c.spent[namespace])
-		c.reader, c.namespace, c.served = c.store.newReader(c.reads), namespace, 0
+		c.reader = &live.Reader{Context: c.reads, Objects: c.store.Live, Labels: c.store.NamespaceLabels}
+		c.namespace, c.served = namespace, 0
 	}
 	c.served++
 	defer func() { c.spent[namespace] += time.Since(began) }()
@@ -241,7 +243,7 @@ func (c *checker) dropReader() {
 
 // violation evaluates the rule as if a user without permissions created the object, or, for a rule that
 // does not apply to creations, updated it without a change. It is empty if the object passes.
-func violation(ctx context.Context, rule *cel.CompiledRule, object map[string]any, cluster cel.ClusterReader, now time.Time) string {
+func violation(ctx context.Context, rule *cel.UserRule, object map[string]any, cluster cel.ClusterReader, now time.Time) string {
 	u := unstructured.Unstructured{Object: object}
 	r := &cel.Request{
 		Operation: cel.Create, Resource: rule.Rule.Resource, Namespace: u.GetNamespace(), Name: u.GetName(), Object: object,

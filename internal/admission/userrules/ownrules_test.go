@@ -27,7 +27,7 @@ func newEntry(resource v1alpha1.RuleResource, expression string, operations ...s
 		ObjectMeta: metav1.ObjectMeta{Name: "r", Generation: 2},
 		Spec:       v1alpha1.AdmissionRuleSpec{Resource: resource, Expression: expression, Operations: operations, Message: "No."},
 	}
-	return entry{rule, cel.CompileOwnRule(rule)}
+	return entry{rule, cel.CompileUserRule(rule)}
 }
 
 func TestWebhookRules(t *testing.T) {
@@ -148,7 +148,7 @@ func TestManyNamespaceLabelsAreReadAndNotCached(t *testing.T) {
 		t.Fatalf("the cache has %v, %v", short, err)
 	}
 	s.namespaces.Store(&cached)
-	if got, err := s.namespaceLabels(t.Context(), "shop"); err != nil || !maps.Equal(got, namespace.Labels) {
+	if got, err := s.NamespaceLabels(t.Context(), "shop"); err != nil || !maps.Equal(got, namespace.Labels) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

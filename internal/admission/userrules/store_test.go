@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/admission/live"
 )
 
 // storedRule is an AdmissionRule for Etcds, as the API server returns it.
@@ -31,7 +32,10 @@ func storedRule(name, expression string) *unstructured.Unstructured {
 func creationIn(t *testing.T, s *Store, namespace string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	v := s.Judge(ctx, &cel.Request{Operation: cel.Create, Resource: "etcds", Namespace: namespace, Object: map[string]any{}})
+	v := s.Judge(ctx, &cel.Request{
+		Operation: cel.Create, Resource: "etcds", Namespace: namespace, Object: map[string]any{},
+		Cluster: &live.Reader{Context: ctx, Objects: s.Live, Labels: s.NamespaceLabels},
+	})
 	got := string(v.Outcome)
 	for _, f := range v.Findings {
 		got += ": " + f.Message

@@ -2,17 +2,18 @@ package why
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
+	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/admission/live"
+	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/internal/kube"
 )
 
@@ -24,26 +25,19 @@ const (
 	PolicyPrefix = "quorate-"
 )
 
-// Webhook judges as the webhook does.
-type Webhook interface {
-	Judge(ctx context.Context, r *cel.Request) cel.Verdict
-	LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error)
-	Handles(resource string, operation cel.Operation, subresource string) bool
-}
-
 // Live reads what the webhook's rules want to know of the world.
 type Live = kube.Reader
 
 // Gate is what computes the layers that the server did not get to.
 type Gate struct {
 	CRD, VAP cel.Layered
-	Webhook  Webhook
+	Webhook  *cel.Engine
 	// Shapes are the kinds that are computed; any other is the server's alone.
 	Shapes map[schema.GroupVersionResource]Shape
 	// Controller is the user name that the webhook leaves out.
 	Controller string
-	// Own returns the verdict of the cluster's AdmissionRules. It may be nil.
-	Own func(context.Context, *cel.Request) (cel.Verdict, error)
+	// Labels reads a namespace's labels for the cluster's AdmissionRules. If it is nil, those rules are left out.
+	Labels live.NamespaceLabels
 }
 
 // judges reports whether the kind is one of ours.
@@ -56,7 +50,7 @@ func (g *Gate) judges(resource schema.GroupVersionResource) bool {
 }
 
 // compute gives each layer's verdict on the request, by layer.
-func (g *Gate) compute(ctx context.Context, r *cel.Request, live Live) map[Layer][]Row {
+func (g *Gate) compute(ctx context.Context, r *cel.Request, objects Live) map[Layer][]Row {
 	if r.User.Username == "" {
 		const why = "the requesting user is unknown"
 		return map[Layer][]Row{LayerCRD: g.crd(ctx, r), LayerVAP: unknown(LayerVAP, why), LayerWebhook: unknown(LayerWebhook, why)}
@@ -64,7 +58,7 @@ func (g *Gate) compute(ctx context.Context, r *cel.Request, live Live) map[Layer
 	return map[Layer][]Row{
 		LayerCRD:     g.crd(ctx, r),
 		LayerVAP:     g.vap(ctx, r),
-		LayerWebhook: g.webhook(ctx, r, live),
+		LayerWebhook: g.webhook(ctx, r, objects),
 	}
 }
 
@@ -82,52 +76,31 @@ func (g *Gate) vap(ctx context.Context, r *cel.Request) []Row {
 	return rowsOf(LayerVAP, g.VAP.Judge(ctx, r))
 }
 
-func (g *Gate) webhook(ctx context.Context, r *cel.Request, live Live) []Row {
+func (g *Gate) webhook(ctx context.Context, r *cel.Request, objects Live) []Row {
 	if g.Controller != "" && r.User.Username == g.Controller {
 		return passed(LayerWebhook, "skipped: the controller is exempt")
 	}
-	rows := g.builtInRules(ctx, r, live)
-	if g.Own == nil {
-		return rows
+	engine, notes := g.Webhook, []Row(nil)
+	if g.Labels != nil {
+		// The rules are not found if the installed version has no AdmissionRules.
+		if rules, err := userrules.List(ctx, objects); err == nil || apierrors.IsNotFound(err) {
+			engine = engine.WithUserRules(rules...)
+		} else {
+			notes = unknown(LayerWebhook, "AdmissionRules were not evaluated: "+err.Error())
+		}
 	}
-	own, err := g.Own(ctx, r)
-	if err != nil {
-		return append(rows, unknown(LayerWebhook, "AdmissionRules were not evaluated: "+err.Error())...)
+	if !engine.Handles(r.Resource, r.Operation, r.Subresource) {
+		return append(passed(LayerWebhook, "skipped: the webhook has no rule for this request"), notes...)
 	}
-	if own.Outcome != cel.Allow {
-		rows = append(slices.DeleteFunc(rows, func(r Row) bool { return r.Verdict == Allow }), rowsOf(LayerWebhook, own)...)
+	request := *r
+	request.Now, request.Cluster = time.Now(), &live.Reader{Context: ctx, Objects: objects, Labels: g.Labels}
+	verdict := engine.Judge(ctx, &request)
+	rows := rowsOf(LayerWebhook, verdict)
+	// The reads had the user's own rights. Where these do not reach, the webhook's may, so the verdict is unknown and not an error.
+	if verdict.Unread != nil {
+		rows[0] = unknown(LayerWebhook, verdict.Unread.Error())[0]
 	}
-	return rows
-}
-
-func (g *Gate) builtInRules(ctx context.Context, r *cel.Request, live Live) []Row {
-	if !g.Webhook.Handles(r.Resource, r.Operation, r.Subresource) {
-		return passed(LayerWebhook, "skipped: the webhook has no rule for this request")
-	}
-	values, err := g.read(ctx, r, live)
-	if err != nil {
-		return unknown(LayerWebhook, err.Error())
-	}
-	judged := *r
-	judged.Live = values
-	return rowsOf(LayerWebhook, g.Webhook.Judge(ctx, &judged))
-}
-
-// read gives what the rules want to know, with the user's own rights: where these
-// do not reach, the webhook's may, so the verdict is unknown and not an error.
-func (g *Gate) read(ctx context.Context, r *cel.Request, live Live) (map[string]any, error) {
-	targets, err := g.Webhook.LiveReads(r)
-	if err != nil {
-		return nil, fmt.Errorf("resolve the live objects that the rules read: %w", err)
-	}
-	values := make(map[string]any, len(targets))
-	var failed []error
-	for _, name := range slices.Sorted(maps.Keys(targets)) {
-		value, err := kube.Read(ctx, live, targets[name])
-		values[name] = value
-		failed = append(failed, err)
-	}
-	return values, errors.Join(failed...)
+	return append(rows, notes...)
 }
 
 func unknown(layer Layer, message string) []Row {

@@ -72,7 +72,7 @@ func object(t *testing.T, text string) *unstructured.Unstructured {
 	return o
 }
 
-const live = `
+const stored = `
 metadata:
   name: a
   uid: u1
@@ -97,28 +97,28 @@ func TestMakePlan(t *testing.T) {
 		{name: "create sets defaults and drops status and unknown fields",
 			object: "metadata: {name: a}\nspec: {weight: 3}\nstatus: {count: 9}", operation: cel.Create,
 			after: "metadata: {name: a}\nspec: {paint: red}"},
-		{name: "apply keeps what the file does not say", live: live, operation: cel.Update,
+		{name: "apply keeps what the file does not say", live: stored, operation: cel.Update,
 			object: "metadata: {name: a}\nspec: {paint: green, parts: [x]}\nstatus: {count: 9}",
 			patch:  `{"metadata":{"resourceVersion":"7"},"spec":{"paint":"green"}}`,
 			after: `metadata: {name: a, uid: u1, resourceVersion: "7", labels: {team: blue}, annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"spec":{"paint":"blue","parts":["x"]}}'}}
 spec: {paint: green, parts: [x], size: {count: 3}}
 status: {count: 3}`},
-		{name: "apply removes what the last apply said", live: live, operation: cel.Update,
+		{name: "apply removes what the last apply said", live: stored, operation: cel.Update,
 			object: "metadata: {name: a}\nspec: {paint: blue}",
 			patch:  `{"metadata":{"resourceVersion":"7"},"spec":{"parts":null}}`,
 			after: `metadata: {name: a, uid: u1, resourceVersion: "7", labels: {team: blue}, annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"spec":{"paint":"blue","parts":["x"]}}'}}
 spec: {paint: blue, size: {count: 3}}
 status: {count: 3}`},
-		{name: "replace sends the object whole", live: live, operation: cel.Update, ask: Ask{Replace: true},
+		{name: "replace sends the object whole", live: stored, operation: cel.Update, ask: Ask{Replace: true},
 			object: "metadata: {name: a, uid: mine}\nspec: {parts: [y]}\nstatus: {count: 9}",
 			after:  "metadata: {name: a, uid: u1, resourceVersion: \"7\"}\nspec: {paint: red, parts: [y]}\nstatus: {count: 3}"},
-		{name: "status leaves the rest alone", live: live, operation: cel.Update, ask: Ask{Subresource: cel.Status},
+		{name: "status leaves the rest alone", live: stored, operation: cel.Update, ask: Ask{Subresource: cel.Status},
 			object: "metadata: {name: a, labels: {team: red}}\nspec: {paint: green}\nstatus: {colour: green}",
 			patch:  `{"metadata":{"resourceVersion":"7"},"status":{"colour":"green"}}`,
 			after: `metadata: {name: a, uid: u1, resourceVersion: "7", labels: {team: blue}, annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"spec":{"paint":"blue","parts":["x"]}}'}}
 spec: {paint: blue, parts: [x], size: {count: 3}}
 status: {count: 3, colour: green}`},
-		{name: "scale sets the size where the kind keeps it", live: live, operation: cel.Update, ask: Ask{Subresource: cel.Scale, Replicas: ptr.To[int32](5)},
+		{name: "scale sets the size where the kind keeps it", live: stored, operation: cel.Update, ask: Ask{Subresource: cel.Scale, Replicas: ptr.To[int32](5)},
 			object: "metadata: {name: a}",
 			patch:  `{"metadata":{"resourceVersion":"7"},"spec":{"replicas":5}}`,
 			after: `metadata: {name: a, uid: u1, resourceVersion: "7", labels: {team: blue}, annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"spec":{"paint":"blue","parts":["x"]}}'}}
@@ -126,7 +126,7 @@ spec: {paint: blue, parts: [x], size: {count: 5}}
 status: {count: 3}`},
 		{name: "scale of what is not there goes to the server all the same", operation: cel.Update, ask: Ask{Subresource: cel.Scale, Replicas: ptr.To[int32](0)},
 			object: "metadata: {name: a}", patch: `{"spec":{"replicas":0}}`},
-		{name: "delete", live: live, operation: cel.Delete, ask: Ask{Delete: true}, object: "metadata: {name: a}"},
+		{name: "delete", live: stored, operation: cel.Delete, ask: Ask{Delete: true}, object: "metadata: {name: a}"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tc.ask.Object = object(t, tc.object)
@@ -150,7 +150,7 @@ status: {count: 3}`},
 
 func TestReplaceKeepsTheVersionOfTheFile(t *testing.T) {
 	ask := Ask{Replace: true, Object: object(t, "metadata: {name: a, resourceVersion: \"3\"}")}
-	plan, err := MakePlan(ask, object(t, live), widgetShape(t))
+	plan, err := MakePlan(ask, object(t, stored), widgetShape(t))
 	if err != nil {
 		t.Fatal(err)
 	}

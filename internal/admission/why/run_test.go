@@ -84,7 +84,8 @@ rbac deny server User "alice" cannot create resource "talosoperations" in API gr
 schema not reached server
 crd allow computed
 vap allow computed
-webhook unknown computed list talosoperations in data: forbidden list talosoperations in data: forbidden`},
+webhook unknown computed could not read talosetcdbackups "b" in namespace "data": list talosoperations in data: forbidden; ` +
+				`could not read the talosoperations in namespace "data": list talosoperations in data: forbidden`},
 		{name: "the controller is exempt", server: server{user: controller, answers: []error{forbidden}, world: backup}, object: restore,
 			want: `talosoperations.quorate.dev/o CREATE by ` + controller + `: deny
 rbac deny server User "alice" cannot create resource "talosoperations" in API group "quorate.dev" in the namespace "data"

@@ -104,7 +104,7 @@ func TestAdmissionRuleStaysInEffect(t *testing.T) {
 		{"staging", "stock", nil},
 		{"shop", "stock", []string{rule.Spec.Message + " (production-baseline)"}},
 	} {
-		got := cel.OwnRules{cel.CompileOwnRule(&rule)}.Judge(t.Context(), &cel.Request{
+		got := new(cel.Engine).WithUserRules(cel.CompileUserRule(&rule)).Judge(t.Context(), &cel.Request{
 			Operation: cel.Create, Resource: "etcds", Namespace: tt.namespace, Name: tt.etcd, Cluster: production{},
 			Object: map[string]any{"metadata": map[string]any{"name": tt.etcd}, "spec": map[string]any{"etcd": map[string]any{"tls": map[string]any{}}}},
 		})

@@ -15,8 +15,8 @@ import (
 
 // newGate judges by the rules of the CRDs that this binary carries, so that the
 // webhook says what the API server says.
-func newGate(o Options, engine *cel.Engine, own *userrules.Store, live *kube.Live, metrics *webhooks.Metrics) (*webhooks.Gate, error) {
-	resources, err := webhooks.ResourcesOf(own.CRDs)
+func newGate(o Options, rules *userrules.Store, live *kube.Live, metrics *webhooks.Metrics) (*webhooks.Gate, error) {
+	resources, err := webhooks.ResourcesOf(rules.CRDs)
 	if err != nil {
 		return nil, err
 	}
@@ -32,9 +32,9 @@ func newGate(o Options, engine *cel.Engine, own *userrules.Store, live *kube.Liv
 	if err != nil {
 		return nil, err
 	}
-	expectBypasses(own, metrics)
+	expectBypasses(rules, metrics)
 	return webhooks.New(webhooks.Options{
-		Judge: engine, Own: own, Resources: resources.WithBuiltIns(own.BuiltIn), Live: live, Access: access,
+		Judge: rules, UserRules: rules, Resources: resources.WithBuiltIns(rules.BuiltIn), Live: live, Access: access,
 		Pods: live, Namespaces: o.WatchNamespaces,
 		Reservations: reservations, Events: events, Controller: o.Identity(), Metrics: metrics, Log: o.Log.WithName("gate"),
 	})

@@ -129,12 +129,14 @@ func assemble(o Options, out outside) (*replica, error) {
 	host, _ := os.Hostname() // It is needed only outside a pod.
 	r := &replica{
 		keeper: keeper, scrape: metricsEndpoint(o.MetricsAddress, out.registry), name: cmp.Or(o.PodName, host, "manager"),
-		rules: &userrules.Store{RuleChecker: builtIn, Client: out.client, Dynamic: out.dynamic, Live: live, Log: o.Log.WithName("admissionrules")},
+		rules: &userrules.Store{
+			RuleChecker: builtIn, Engine: *engine, Client: out.client, Dynamic: out.dynamic, Live: live, Log: o.Log.WithName("admissionrules"),
+		},
 	}
 	if o.Role == RoleControllers {
 		r.health = healthEndpoint(o.HealthAddress, onceWebhookIsReady(out.client, o.Namespace))
 	} else {
-		g, err := newGate(o, engine, r.rules, live, metrics)
+		g, err := newGate(o, r.rules, live, metrics)
 		if err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -17,23 +18,30 @@ import (
 	"github.com/quorate/quorate/cel"
 )
 
-// fixedRules finds a problem in every new AdmissionRule.
-type fixedRules struct{ cel.OwnRules }
+// checkedRules finds these problems in every new AdmissionRule, and warns of it.
+type checkedRules struct{ problems []cel.RuleProblem }
 
-func (fixedRules) Check(*v1alpha1.AdmissionRule) []cel.RuleProblem {
-	return []cel.RuleProblem{{Field: "spec.expression", Line: 2, Column: 7, Message: "undefined field"}}
+func (r checkedRules) Check(*v1alpha1.AdmissionRule) []cel.RuleProblem { return r.problems }
+
+func (checkedRules) Warnings(*v1alpha1.AdmissionRule) []cel.RuleProblem {
+	return []cel.RuleProblem{{Field: "spec.expression", Message: "is always\n\ttrue"}}
 }
 
-func withOwnRule(t *testing.T, action v1alpha1.RuleAction, expression string) *fixture {
+func (checkedRules) NamespaceLabels(context.Context, string) (map[string]string, error) {
+	return nil, nil
+}
+
+// withUserRule returns a fixture with an AdmissionRule beside a built-in rule that has the given expression.
+func withUserRule(t *testing.T, builtIn string, spec v1alpha1.AdmissionRuleSpec) *fixture {
 	t.Helper()
-	rule := &v1alpha1.AdmissionRule{Spec: v1alpha1.AdmissionRuleSpec{Resource: "etcds", Action: action, Expression: expression, Message: "No."}}
-	rule.Name = "own"
+	rule := &v1alpha1.AdmissionRule{Spec: spec}
+	rule.Name, rule.Spec.Resource, rule.Spec.Message = "own", "etcds", "No."
 	f := newFixture(t)
-	f.options.Own = fixedRules{cel.OwnRules{cel.CompileOwnRule(rule)}}
+	f.options.Judge = engineOf(t, &cel.Rule{ID: "built-in", Expression: builtIn}).WithUserRules(cel.CompileUserRule(rule))
 	return f
 }
 
-func TestOwnRulesOnlyAddRefusals(t *testing.T) {
+func TestUserRulesOnlyAddRefusals(t *testing.T) {
 	const mayScale = "authorizer.group('quorate.dev').resource('etcds').check('scale').allowed()"
 	for _, tt := range []struct {
 		name             string
@@ -53,12 +61,9 @@ func TestOwnRulesOnlyAddRefusals(t *testing.T) {
 		{"but not for a warning", v1alpha1.RuleWarn, mayScale, "alice", false, "true rules= violations= [A rule could not be evaluated: "},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			f := withOwnRule(t, tt.action, tt.expression)
+			f := withUserRule(t, strconv.FormatBool(!tt.builtInDenies), v1alpha1.AdmissionRuleSpec{Action: tt.action, Expression: tt.expression})
 			f.reviewer.answer = func(context.Context) (authorizationv1.SubjectAccessReviewStatus, error) {
 				return authorizationv1.SubjectAccessReviewStatus{}, errors.New("timeout")
-			}
-			if tt.builtInDenies {
-				f.judge.verdict = denying(cel.Finding{Rule: "built-in", Outcome: cel.Deny})
 			}
 			r := f.ask(t, reviewOf(fields{"userInfo": fmt.Sprintf(`{"username":%q}`, tt.user)}))
 			if got := fmt.Sprintf("%t rules=%s violations=%s %s", r.Allowed, r.AuditAnnotations[auditRules], r.AuditAnnotations[auditViolations], r.Warnings); !strings.HasPrefix(got, tt.want) {
@@ -69,10 +74,10 @@ func TestOwnRulesOnlyAddRefusals(t *testing.T) {
 }
 
 // withRuleKind returns a fixture whose gate knows the kind AdmissionRule.
-func withRuleKind(t *testing.T, own OwnRules) *fixture {
+func withRuleKind(t *testing.T, problems ...cel.RuleProblem) *fixture {
 	t.Helper()
 	f, definition := newFixture(t), crd("AdmissionRule", "admissionrules", nil)
-	f.options.Own, definition.Spec.Scope = own, apiextensionsv1.ClusterScoped
+	f.options.UserRules, definition.Spec.Scope = checkedRules{problems}, apiextensionsv1.ClusterScoped
 	var err error
 	if f.options.Resources, err = ResourcesOf(append(crds(), definition)); err != nil {
 		t.Fatal(err)
@@ -83,7 +88,7 @@ func withRuleKind(t *testing.T, own OwnRules) *fixture {
 const ruleResource = `{"group":"quorate.dev","version":"v1alpha1","resource":"admissionrules"}`
 
 func TestBadRuleIsRefusedButCanBeDeleted(t *testing.T) {
-	f := withRuleKind(t, fixedRules{})
+	f := withRuleKind(t, cel.RuleProblem{Field: "spec.expression", Line: 2, Column: 7, Message: "undefined field"})
 	const rule = `{"apiVersion":"quorate.dev/v1alpha1","kind":"AdmissionRule","metadata":{"name":"a","finalizers":[%s]},"spec":{"expression":"bad"}}`
 	request := fields{
 		"resource": ruleResource, "namespace": `""`,
@@ -97,18 +102,6 @@ func TestBadRuleIsRefusedButCanBeDeleted(t *testing.T) {
 	if r := f.ask(t, reviewOf(request)); r.Allowed || !strings.HasSuffix(r.Result.Message, want) {
 		t.Errorf("got %+v, want the refusal %q", r, want)
 	}
-}
-
-// advisingRules warns of every AdmissionRule.
-type advisingRules struct {
-	cel.OwnRules
-	problems []cel.RuleProblem
-}
-
-func (r advisingRules) Check(*v1alpha1.AdmissionRule) []cel.RuleProblem { return r.problems }
-
-func (advisingRules) Warnings(*v1alpha1.AdmissionRule) []cel.RuleProblem {
-	return []cel.RuleProblem{{Field: "spec.expression", Message: "is always\n\ttrue"}}
 }
 
 func TestOnlyAValidRuleGetsWarnings(t *testing.T) {
@@ -127,7 +120,7 @@ func TestOnlyAValidRuleGetsWarnings(t *testing.T) {
 		}},
 		{"invalid", []cel.RuleProblem{{Field: "spec.message", Message: "is empty"}}, nil},
 	} {
-		g := withRuleKind(t, advisingRules{problems: tt.problems}).gate(t)
+		g := withRuleKind(t, tt.problems...).gate(t)
 		g.now = func() time.Time { return noon }
 		var answer envelope
 		if err := json.Unmarshal(send(g, "application/json", []byte(review)).Body.Bytes(), &answer); err != nil {
