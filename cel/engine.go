@@ -55,11 +55,12 @@ func (e *Engine) Judge(ctx context.Context, r *Request) (v Verdict) {
 		return engineError(err)
 	}
 	var schemaWarnings []string
-	switch err := vars.readAhead(rules); {
-	case err != nil:
-		v = engineError(err)
-		v.Unread, _ = errors.AsType[*UnreadError](err)
-	case rules != nil:
+	if rules != nil {
+		if unread := vars.readAhead(rules.gates); unread != nil {
+			v = engineError(unread)
+			v.Unread = unread
+			return v
+		}
 		v.Findings, schemaWarnings = rules.judgeBySchema(ctx, r, vars.kind.Version)
 		vars.judge(ctx, rules.gates, &v)
 		inOrder(e.order, v.Findings)

@@ -186,6 +186,7 @@ func (e *Engine) evaluations(id string, r *Request) ([]evaluation, error) {
 		if !rules.gates[i].applies(r) || !rules.gates[i].selects(r.NamespaceLabels) {
 			return nil, nil
 		}
+		vars.ahead = r.Live
 		return []evaluation{{vars.of(context.Background(), rules.gates[i], newBudget()), rules.gates[i].rule.Path}}, nil
 	}
 	if r.Operation == Delete {

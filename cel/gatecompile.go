@@ -52,10 +52,9 @@ var (
 	policyEnv        = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(authorizerVariable) })
 	policyMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
 	liveNameEnv      = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(celgo.Variable(etcdNameVar, celgo.StringType)) })
-	webhookEnv       = sync.OnceValues(func() (*celgo.Env, error) {
-		live := celgo.Variable(liveVar, celgo.MapType(celgo.StringType, celgo.DynType))
-		return newTypedGateEnv(celgo.DynType, []*apiservercel.DeclType{factsType}, webhookVariables(live, reservationsVariable)...)
-	})
+	userRuleEnv      = sync.OnceValues(func() (*celgo.Env, error) { return newWebhookEnv() })
+	// Only a request for an Etcd's components has reservations, and no AdmissionRule applies to one.
+	webhookEnv = sync.OnceValues(func() (*celgo.Env, error) { return newWebhookEnv(reservationsVariable) })
 
 	authorizerVariable = celgo.Variable(admissioncel.AuthorizerVarName, library.AuthorizerType)
 )
@@ -64,6 +63,11 @@ const (
 	factsVar = "facts"
 	nowVar   = "now"
 )
+
+func newWebhookEnv(more ...celgo.EnvOption) (*celgo.Env, error) {
+	live := celgo.Variable(liveVar, celgo.MapType(celgo.StringType, celgo.DynType))
+	return newTypedGateEnv(celgo.DynType, []*apiservercel.DeclType{factsType}, webhookVariables(append(more, live)...)...)
+}
 
 func webhookVariables(more ...celgo.EnvOption) []celgo.EnvOption {
 	return append(more, authorizerVariable, celgo.Variable(factsVar, factsType.CelType()), celgo.Variable(nowVar, celgo.TimestampType))
@@ -93,13 +97,17 @@ func newTypedGateEnv(self *celgo.Type, declared []*apiservercel.DeclType, variab
 }
 
 func (r *Rule) gateEnvs() (expression, message *celgo.Env, err error) {
-	if !r.In(LayerVAP) {
+	switch {
+	case r.Own != nil:
+		expression, err = userRuleEnv()
+	case !r.In(LayerVAP):
 		expression, err = webhookEnv()
-		return expression, expression, err
+	default:
+		expression, err = policyEnv()
+		message, messageErr := policyMessageEnv()
+		return expression, message, errors.Join(err, messageErr)
 	}
-	expression, err = policyEnv()
-	message, messageErr := policyMessageEnv()
-	return expression, message, errors.Join(err, messageErr)
+	return expression, expression, err
 }
 
 // newGateRule compiles a gate rule and its live reads.

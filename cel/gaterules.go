@@ -160,6 +160,8 @@ type gateVars struct {
 	kind    schema.GroupVersionKind
 
 	admission, authorizer, facts ref.Val
+	// ahead has the live variables of the engine's own rules, if those were given or have been read.
+	ahead map[string]any
 	// values outlast a rule only for the next one with shared variables.
 	values map[*gateVariable]ref.Val
 

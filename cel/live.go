@@ -90,10 +90,14 @@ func (e *Engine) LiveReads(r *Request) (map[string]LiveTarget, error) {
 	if err != nil {
 		return nil, err
 	}
-	return vars.targets(rules.gates)
+	targets, unread := vars.targets(rules.gates)
+	if unread != nil {
+		return nil, unread
+	}
+	return targets, nil
 }
 
-func (v *gateVars) targets(gates []*gateRule) (targets map[string]LiveTarget, err error) {
+func (v *gateVars) targets(gates []*gateRule) (targets map[string]LiveTarget, _ *UnreadError) {
 	for _, g := range gates {
 		for _, read := range g.reads {
 			if _, known := targets[read.variable]; known || !g.applies(v.request) {
@@ -102,9 +106,11 @@ func (v *gateVars) targets(gates []*gateRule) (targets map[string]LiveTarget, er
 			if targets == nil {
 				targets = map[string]LiveTarget{}
 			}
-			if targets[read.variable], err = read.target(v.at(g)); err != nil {
-				return nil, fmt.Errorf("rule %s: resolve live.%s: %w", g.rule.ID, read.variable, err)
+			target, err := read.target(v.at(g))
+			if err != nil {
+				return nil, &UnreadError{map[LiveTarget]error{target: fmt.Errorf("rule %s: resolve live.%s: %w", g.rule.ID, read.variable, err)}}
 			}
+			targets[read.variable] = target
 		}
 	}
 	return targets, nil
@@ -112,22 +118,24 @@ func (v *gateVars) targets(gates []*gateRule) (targets map[string]LiveTarget, er
 
 // readAhead reads all that the engine's own rules declare, at once, so that a request waits for one round trip. Those rules are
 // not evaluated if anything is missing. An AdmissionRule reads only what its evaluation reaches.
-func (v *gateVars) readAhead(rules *resourceRules) error {
-	if rules == nil || v.request.Cluster == nil || v.request.Live != nil {
+func (v *gateVars) readAhead(gates []*gateRule) *UnreadError {
+	if v.ahead = v.request.Live; v.ahead != nil || v.request.Cluster == nil {
 		return nil
 	}
-	targets, err := v.targets(rules.gates)
-	if err != nil || len(targets) == 0 {
-		return err
+	targets, unread := v.targets(gates)
+	if len(targets) == 0 {
+		return unread
 	}
 	var reads sync.WaitGroup
 	for _, target := range targets {
 		reads.Go(func() { _, _ = v.request.read(target) }) // The loop below gets the result.
 	}
 	reads.Wait()
+	v.ahead = map[string]any{}
 	causes := map[LiveTarget]error{}
-	for _, target := range targets {
-		if _, err := v.request.read(target); err != nil {
+	for name, target := range targets {
+		var err error
+		if v.ahead[name], err = v.request.read(target); err != nil {
 			causes[target] = err
 		}
 	}
@@ -139,8 +147,11 @@ func (v *gateVars) readAhead(rules *resourceRules) error {
 
 var liveType = apiservercel.NewObjectType("quorate.Live", nil)
 
-// liveValue is the variable live, whose fields are read on first use.
+// liveValue is the variable live. What was not read ahead is read on first use.
 func (a *gateActivation) liveValue() ref.Val {
+	if a.ahead != nil && a.rule.rule.Own == nil {
+		return types.DefaultTypeAdapter.NativeToValue(a.ahead)
+	}
 	if a.live == nil {
 		values := lazy.NewMapValue(liveType)
 		for _, read := range a.rule.reads {

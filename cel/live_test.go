@@ -27,6 +27,7 @@ func TestLiveReads(t *testing.T) {
 		r.Namespace, r.User.Username = "ns", "ann"
 		return r
 	}
+	const unnamed = `could not read the clusters in namespace "ns": `
 	status := update("{name: a}")
 	status.Subresource = Status
 	del := update("{name: a}")
@@ -43,9 +44,9 @@ func TestLiveReads(t *testing.T) {
 		"of a delete":          {r: del, want: map[string]LiveTarget{"old": {Resource: "clusters", Namespace: "ns", Name: "before"}}},
 		"none for status":      {r: status},
 		"none elsewhere":       {r: &Request{Resource: "gadgets"}},
-		"an absent name":       {r: update("{size: 1}"), err: "rule one: resolve live.cluster: no such key: name"},
-		"an empty name":        {r: update("{name: ''}"), err: "rule one: resolve live.cluster: the expression does not return a name: "},
-		"a name that is a 1":   {r: update("{name: 1}"), err: "rule one: resolve live.cluster: the expression does not return a name: 1"},
+		"an absent name":       {r: update("{size: 1}"), err: unnamed + "rule one: resolve live.cluster: no such key: name"},
+		"an empty name":        {r: update("{name: ''}"), err: unnamed + "rule one: resolve live.cluster: the expression does not return a name: "},
+		"a name that is a 1":   {r: update("{name: 1}"), err: unnamed + "rule one: resolve live.cluster: the expression does not return a name: 1"},
 		"half a request":       {r: &Request{Resource: "widgets", Operation: Update}, err: "the request cannot be evaluated: UPDATE without object"},
 		"a stranger's version": {r: stranger, err: `the request cannot be evaluated: no rules for apiVersion "other.com/v1"`},
 	} {

@@ -82,7 +82,7 @@ type Verdict struct {
 	Audited []Finding `json:"audited,omitempty"`
 	// Bypasses say how the request got past rules that would otherwise refuse it. Other rules may refuse it all the same.
 	Bypasses []Bypass `json:"bypasses,omitempty"`
-	// Unread is set if the live state could not be read. The first finding then says so, and only AdmissionRules were evaluated.
+	// Unread is set if the live state could not be read. The only finding then says so, and no rule was evaluated.
 	Unread *UnreadError `json:"-"`
 	// AuditAnnotations are those that a ValidatingAdmissionPolicy publishes, by their keys in the policy.
 	AuditAnnotations map[string]string `json:"auditAnnotations,omitempty"`

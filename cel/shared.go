@@ -102,11 +102,11 @@ func (e *Engine) ReadShared(ctx context.Context, r *Request, name string, into a
 			continue
 		}
 		vars, err := e.newVars(r)
-		if err == nil {
-			err = vars.readAhead(rules)
-		}
 		if err != nil {
 			return err
+		}
+		if unread := vars.readAhead(rules.gates); unread != nil {
+			return unread
 		}
 		scope := vars.withVariables(ctx, vars.at(g), g, newBudget())
 		target := reflect.ValueOf(into).Elem()

@@ -307,7 +307,7 @@ func (p *probe) nameOf(function string, args []symbol) string {
 // or an empty optional.
 func fold(function string, isMember bool, args []symbol) ref.Val {
 	values, ok := constantsOf(args)
-	env, err := webhookEnv()
+	env, err := userRuleEnv()
 	if !ok || len(values) == 0 || err != nil {
 		return nil
 	}

@@ -57,7 +57,7 @@ func (a *access) Authorize(_ context.Context, attrs authorizer.Attributes) (auth
 		a.answers = map[accessKey]answer{}
 	}
 	if got.err != nil {
-		got.err = fmt.Errorf("could not check whether %q may %s: %s; nothing was changed, try again", key.user, key, a.budget.cause(got.err))
+		got.err = fmt.Errorf("could not check whether %q may %s: %s", key.user, key, a.budget.cause(got.err))
 	}
 	a.answers[key] = got
 	return got.decision, got.reason, got.err

@@ -48,16 +48,16 @@ func TestAccessReview(t *testing.T) {
 		{"asked two questions", mayOverride + " && authorizer.path('/healthz').check('get').allowed()", status(true, false, ""), plain{}, 2},
 		{"the API server is away", mayOverride, func(context.Context) (authorizationv1.SubjectAccessReviewStatus, error) {
 			return authorizationv1.SubjectAccessReviewStatus{}, errors.New("connection refused")
-		}, plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may override talosclusters.quorate.dev "c" in namespace "ns": review access: connection refused; nothing was changed, try again`}, 1},
+		}, plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may override talosclusters.quorate.dev "c" in namespace "ns": review access: connection refused`}, 1},
 		{"the API server is away and the rule would not mind", "!" + mayOverride, func(context.Context) (authorizationv1.SubjectAccessReviewStatus, error) {
 			return authorizationv1.SubjectAccessReviewStatus{}, errors.New("connection refused")
-		}, plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may override talosclusters.quorate.dev "c" in namespace "ns": review access: connection refused; nothing was changed, try again`}, 1},
+		}, plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may override talosclusters.quorate.dev "c" in namespace "ns": review access: connection refused`}, 1},
 		{"no answer in time", mayOverride, func(ctx context.Context) (authorizationv1.SubjectAccessReviewStatus, error) {
 			<-ctx.Done()
 			return authorizationv1.SubjectAccessReviewStatus{}, ctx.Err()
-		}, plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may override talosclusters.quorate.dev "c" in namespace "ns": no response from the API server within 20ms; nothing was changed, try again`}, 1},
+		}, plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may override talosclusters.quorate.dev "c" in namespace "ns": no response from the API server within 20ms`}, 1},
 		{"a selector", `authorizer.group('').resource('pods').labelSelector('a=b').check('list').allowed()`, status(true, false, ""),
-			plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may list pods: field and label selectors cannot be checked here; nothing was changed, try again`}, 0},
+			plain{500, "InternalError", `rule restore-needs-override could not be evaluated: could not check whether "alice" may list pods: field and label selectors cannot be checked here`}, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)

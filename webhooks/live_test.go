@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -21,7 +22,8 @@ var (
 func TestLiveReads(t *testing.T) {
 	f := newFixture(t)
 	one, list := map[string]any{"kind": "TalosCluster"}, []any{map[string]any{"kind": "TalosMachine"}}
-	f.options.Judge = reading(t, "live.cluster.kind == 'TalosCluster' && live.machines == [{'kind': 'TalosMachine'}] && live.gone == null",
+	f.options.Judge = reading(t,
+		"live.cluster.kind == 'TalosCluster' && live.machines == [{'kind': 'TalosMachine'}] && live.gone == null && 'gone' in live",
 		map[string]cel.LiveRead{"cluster": cluster, "machines": machines, "gone": {Resource: "talosclusters", Name: "'gone'"}})
 	f.world.get = func(_ context.Context, resource, namespace, name string) (map[string]any, bool, error) {
 		return one, resource == "talosclusters" && namespace == "ns" && name == "c", nil
@@ -94,7 +96,8 @@ func TestLiveReadsThatFail(t *testing.T) {
 			world{list: func(context.Context, string, string) ([]any, error) { panic("planted") }},
 			plain{503, "ServiceUnavailable", `could not read the talosmachines in namespace "ns": the reader crashed: planted; nothing was changed, try again (live-read)`}},
 		{"before they begin", map[string]cel.LiveRead{"cluster": {Resource: "talosclusters", Name: "self.nothing"}}, world{},
-			plain{500, "InternalError", "rule engine could not be evaluated: rule reader: resolve live.cluster: no such key: nothing"}},
+			plain{503, "ServiceUnavailable", `could not read the talosclusters in namespace "ns": ` +
+				"rule reader: resolve live.cluster: no such key: nothing; nothing was changed, try again (live-read)"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)
@@ -104,6 +107,17 @@ func TestLiveReadsThatFail(t *testing.T) {
 				t.Errorf("allowed=%t with\n%+v, want\n%+v", response.Allowed, got, tt.want)
 			}
 		})
+	}
+}
+
+// An AdmissionRule would only delay the refusal.
+func TestNoRuleRunsAfterAFailedRead(t *testing.T) {
+	f := newFixture(t)
+	rule := &v1alpha1.AdmissionRule{Spec: v1alpha1.AdmissionRuleSpec{Resource: "etcds", Expression: mayOverride, Message: "No."}}
+	f.options.Judge = reading(t, "true", map[string]cel.LiveRead{"machines": machines}).WithUserRules(cel.CompileUserRule(rule))
+	f.world.list = func(context.Context, string, string) ([]any, error) { return nil, errors.New("forbidden") }
+	if response := f.ask(t, reviewOf(nil)); response.Allowed || len(f.reviewer.asked) > 0 {
+		t.Errorf("got %+v after %d access reviews", response, len(f.reviewer.asked))
 	}
 }
 

@@ -69,8 +69,7 @@ type watchedEngine struct {
 func (e *watchedEngine) Judge(ctx context.Context, r *cel.Request) cel.Verdict {
 	e.asked++
 	v := e.Engine.Judge(ctx, r)
-	// A hostile object may have no name for a live read, and a read may fail.
-	if v.Unread == nil && (len(v.Findings) == 0 || !strings.Contains(v.Findings[0].Message, ": resolve live.")) {
+	if v.Unread == nil || crashText(v.Unread.Error()) {
 		e.faults = append(e.faults, verdictFaults(r, v)...)
 	}
 	return v

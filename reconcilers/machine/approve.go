@@ -3,6 +3,7 @@ package machine
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -164,7 +165,7 @@ type withMembers struct {
 func (w withMembers) Read(target cel.LiveTarget) (any, error) {
 	found, err := w.ClusterReader.Read(target)
 	if cluster, ok := found.(map[string]any); ok && target.Resource == v1alpha1.ResourceTalosClusters {
-		cluster = runtime.DeepCopyJSON(cluster) // Reads run beside each other, and share their results.
+		cluster = maps.Clone(cluster) // Reads run beside each other, and share their results.
 		setStatusField(cluster, "members", unstructuredMembers(w.members))
 		return cluster, err
 	}
@@ -187,10 +188,9 @@ func useLiveMembers(request *cel.Request, s *observed) {
 }
 
 func setStatusField(object map[string]any, name string, value any) {
-	status, _ := object["status"].(map[string]any)
-	if status == nil {
-		status = map[string]any{}
-	}
+	recorded, _ := object["status"].(map[string]any)
+	status := map[string]any{}
+	maps.Copy(status, recorded)
 	status[name], object["status"] = value, status
 }
 

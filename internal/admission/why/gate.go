@@ -80,25 +80,29 @@ func (g *Gate) webhook(ctx context.Context, r *cel.Request, objects Live) []Row 
 	if g.Controller != "" && r.User.Username == g.Controller {
 		return passed(LayerWebhook, "skipped: the controller is exempt")
 	}
-	engine, notes := g.Webhook, []Row(nil)
+	var userRules []*cel.UserRule
+	var notes []Row
 	if g.Labels != nil {
+		var err error
 		// The rules are not found if the installed version has no AdmissionRules.
-		if rules, err := userrules.List(ctx, objects); err == nil || apierrors.IsNotFound(err) {
-			engine = engine.WithUserRules(rules...)
-		} else {
+		if userRules, err = userrules.List(ctx, objects); err != nil && !apierrors.IsNotFound(err) {
 			notes = unknown(LayerWebhook, "AdmissionRules were not evaluated: "+err.Error())
 		}
 	}
+	engine := g.Webhook.WithUserRules(userRules...)
 	if !engine.Handles(r.Resource, r.Operation, r.Subresource) {
 		return append(passed(LayerWebhook, "skipped: the webhook has no rule for this request"), notes...)
 	}
 	request := *r
 	request.Now, request.Cluster = time.Now(), &live.Reader{Context: ctx, Objects: objects, Labels: g.Labels}
 	verdict := engine.Judge(ctx, &request)
-	rows := rowsOf(LayerWebhook, verdict)
+	if verdict.Unread == nil {
+		return append(rowsOf(LayerWebhook, verdict), notes...)
+	}
 	// The reads had the user's own rights. Where these do not reach, the webhook's may, so the verdict is unknown and not an error.
-	if verdict.Unread != nil {
-		rows[0] = unknown(LayerWebhook, verdict.Unread.Error())[0]
+	rows := unknown(LayerWebhook, verdict.Unread.Error())
+	if verdict = new(cel.Engine).WithUserRules(userRules...).Judge(ctx, &request); verdict.Outcome != cel.Allow {
+		rows = append(rows, rowsOf(LayerWebhook, verdict)...)
 	}
 	return append(rows, notes...)
 }
