@@ -68,6 +68,8 @@ linters:
             - {pkg: github.com/quorate/quorate/, desc: the API types import nothing of this module}
         decisions:
           files: ["${config-path}/{cel,guard,certs,manifests}/**", "!${config-path}/cel/suite/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/quorate/quorate/internal/base/]
           deny:
             - {pkg: github.com/quorate/quorate/internal, desc: this package is below internal}
             - &reconcilers {pkg: github.com/quorate/quorate/reconcilers, desc: this package is below the reconcilers}

@@ -121,7 +121,7 @@ func TestLoadRefusesWithPositions(t *testing.T) {
 		"empty document":     {map[string]string{"a.yaml": "---\n"}, "rules/a.yaml:1:1: the file is empty"},
 		"two documents":      {map[string]string{"a.yaml": "id: a\n---\nid: b\n"}, "rules/a.yaml:3:1: found a second YAML document; the file must contain only one"},
 		"broken second":      {map[string]string{"a.yaml": "id: a\n---\n  x: [\n"}, "rules/a.yaml:3:3: did not find expected node content"},
-		"broken first line":  {map[string]string{"a.yaml": "\tid: a"}, "rules/a.yaml:1:2: the line is indented with a tab; YAML requires spaces"},
+		"broken first line":  {map[string]string{"a.yaml": "\tid: a"}, "rules/a.yaml:1:2: found character that cannot start any token"},
 		"broken later line":  {map[string]string{"a.yaml": "id: a\ndoc: x\n  y: z: u\n"}, "rules/a.yaml:3:3: mapping values are not allowed in this context"},
 		"group of no name":   {map[string]string{"a.yaml": goodRule, "policy.yaml": "group: 1"}, "rules/policy.yaml: group: must be the name of an API group"},
 		"broken policy file": {map[string]string{"a.yaml": goodRule, "policy.yaml": "a: 1\na: 2\n"}, `rules/policy.yaml:2:1: duplicate field "a"`},

@@ -85,13 +85,15 @@ func TestPolicyFilesAsSaved(t *testing.T) {
 		{"merge keys", files{cases: "x-base: &base {old: {spec: {replicas: 3}}, expect: deny}\n" + strings.Replace(savedCases, "old: {spec: {replicas: 3}}", "<<: *base", 1)}, cli.ExitOK, ""},
 		{"an alias within itself", files{settings: "group: &a [*a]"}, cli.ExitFailed, "policy.yaml:1:12: the alias *a"},
 		{"a Helm template", files{crd: "kind: Namespace\n---\n{{- if .Values.installCRDs }}\n" + savedCRD}, cli.ExitFailed, "widgets.yaml:3:1: the file is a Helm template"},
-		{"a rule in a code fence", files{rule: "```yaml\n" + savedRule + "```\n"}, cli.ExitFailed, "no-shrink.yaml:1:1: the line is a Markdown code fence"},
+		{"a rule in a code fence", files{rule: "```yaml\n" + savedRule + "```\n"}, cli.ExitFailed, "no-shrink.yaml:1:1: found character that cannot start any token"},
 		{"a template that is YAML", files{crd: strings.Replace(savedCRD, "Namespaced", "{{ .Values.scope }}", 1)}, cli.ExitFailed, "widgets.yaml:6:10: the file is a Helm template"},
 		{"too costly", files{rule: strings.Replace(savedRule, "oldSelf.spec.replicas", "oldSelf.spec.replicas || self.spec.tags.all(t, self.spec.tags.exists_one(u, u.matches(t)))", 1)}, cli.ExitFailed,
 			"); simplify it, or set these limits in the CRD: maxItems of self.spec.tags, maxLength of self.spec.tags[*]"},
 		{"a scope in small letters", files{crd: strings.Replace(savedCRD, "Namespaced", "namespaced", 1)}, cli.ExitFailed, "must be Namespaced or Cluster"},
 		{"v1beta1", files{crd: strings.Replace(savedCRD, "/v1", "/v1beta1", 1)}, cli.ExitFailed, "widgets.yaml:1:13: the CRD uses apiextensions.k8s.io/v1beta1"},
 		{"UTF-16", files{rule: utf16(savedRule), cases: utf16(savedCases), crd: utf16(savedCRD)}, cli.ExitOK, ""},
+		{"UTF-16 without a mark", files{rule: utf16(savedRule)[2:]}, cli.ExitFailed, "no-shrink.yaml:1:1: the line is UTF-16"},
+		{"joined files with marks", files{crd: "\ufeffkind: Namespace\n---\n\ufeff" + savedCRD}, cli.ExitFailed, "widgets.yaml:3:1: the line is UTF-16 or begins with a byte order mark"},
 		{"a legacy code page", files{rule: savedRule + "# Gr\xf6\xdfe\n"}, cli.ExitFailed, "no-shrink.yaml:10:1: the line is not valid UTF-8; save the file as UTF-8"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

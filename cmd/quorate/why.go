@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -15,7 +14,6 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/admission/doctor"
@@ -137,7 +135,7 @@ func (o whyOptions) asks(cmd *cobra.Command) ([]why.Ask, error) {
 	}
 	infos, err := builder.Flatten().Do().Infos()
 	if err != nil {
-		return nil, fmt.Errorf("read the objects: %w", unparsed(files, err))
+		return nil, fmt.Errorf("read the objects: %w", err)
 	}
 	if len(infos) == 0 {
 		return nil, fmt.Errorf("no objects found in %s", strings.Join(o.files, ", "))
@@ -150,18 +148,6 @@ func (o whyOptions) asks(cmd *cobra.Command) ([]why.Ask, error) {
 		asks = append(asks, a)
 	}
 	return asks, nil
-}
-
-// unparsed adds the cause to an error which says that one of the files is no YAML.
-func unparsed(files []string, err error) error {
-	for _, file := range files {
-		// A pipe cannot be read again.
-		if is, failed := os.Stat(file); failed == nil && is.Mode().IsRegular() && strings.Contains(err.Error(), "error parsing "+file) {
-			text, _ := os.ReadFile(file) // without it nothing is added
-			return pasted.Explain(text, err)
-		}
-	}
-	return err
 }
 
 func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {

@@ -163,7 +163,7 @@ func TestWithoutServer(t *testing.T) {
 
 // An empty file, as a failed export leaves it, is not one that the gate lets pass.
 func TestWhyOfFilesAsSaved(t *testing.T) {
-	for text, says := range map[string]string{"": "no objects found in", "spec:\n\treplicas: 3\n": "line 2: the line is indented with a tab"} {
+	for text, says := range map[string]string{"": "no objects found in", "spec:\n\treplicas: 3\n": "line 2: found character that cannot start any token"} {
 		file := filepath.Join(t.TempDir(), "etcd.yaml")
 		check(t, os.WriteFile(file, []byte(text), 0o600))
 		var out strings.Builder

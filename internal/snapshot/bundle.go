@@ -43,7 +43,7 @@ func readBundle(data []byte) (*bundle, error) {
 		return nil, fmt.Errorf("%w: the bundle is not in the format of talosctl gen secrets", ErrBundle)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: the bundle is not valid YAML", ErrBundle)
+		return nil, fmt.Errorf("%w: the bundle is not valid YAML: %w", ErrBundle, err)
 	}
 	return read, nil
 }

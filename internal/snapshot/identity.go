@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"filippo.io/age"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"github.com/quorate/quorate/internal/base/plaintext"
 )
 
 // ErrIdentity means that an identity or a recipient is no key of age.
@@ -19,11 +19,7 @@ const maxIdentities = 16
 // ParseKey reads a file as age-keygen writes it. Its first identity encrypts and signs, and the
 // others open and check older snapshots. An error never quotes the file.
 func ParseKey(file []byte) (*Key, error) {
-	// PowerShell redirects into UTF-16.
-	text, _, err := transform.String(unicode.BOMOverride(unicode.UTF8.NewDecoder()), string(file))
-	if err != nil {
-		return nil, fmt.Errorf("%w: the identity is not a text file", ErrIdentity)
-	}
+	text := plaintext.Decode(file)
 	var first *Key
 	next, count := &first, 0
 	for n, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -21,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/plaintext"
 )
 
 // Profile has the settings for S3 of the person who runs a command. The manager never uses one.
@@ -85,7 +85,7 @@ func checkEncoding(path string) error {
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() { // A pipe can be read only once.
 		text, _ = os.ReadFile(path) // The AWS CLI also ignores a file that it cannot read.
 	}
-	if bytes.HasPrefix(text, []byte("\ufeff")) || bytes.ContainsRune(text, 0) {
+	if !plaintext.IsPlain(string(text)) {
 		return fmt.Errorf("%s is UTF-16 or begins with a byte order mark; save it as plain UTF-8", path)
 	}
 	return nil

@@ -10,8 +10,6 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/quorate/quorate/cel/pasted"
 )
 
 // Bundle is a cluster's Talos secrets: what makes its client certificates. It is
@@ -33,7 +31,7 @@ func LoadBundle(data []byte) (*Bundle, error) {
 	}
 	var file bundleFile
 	if err := yaml.Unmarshal(data, &file); err != nil {
-		return nil, unreadable(pasted.Explain(data, err))
+		return nil, unreadable(err)
 	}
 	if err := file.check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBundle, err)

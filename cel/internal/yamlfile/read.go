@@ -2,7 +2,6 @@
 package yamlfile
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -13,9 +12,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-	"golang.org/x/text/encoding/unicode"
 
-	"github.com/quorate/quorate/cel/pasted"
+	"github.com/quorate/quorate/internal/base/plaintext"
 )
 
 // Problem is what is wrong at a place of a file. It converts to a cel.SourceError.
@@ -30,32 +28,23 @@ func At(file string, n *yaml.Node, format string, args ...any) *Problem {
 	return &Problem{file, n.Line, n.Column, fmt.Sprintf(format, args...)}
 }
 
-// Text returns a file's text without a byte order mark, with \n at the end of each line, and
-// in UTF-8 if it was in UTF-16.
-func Text(data []byte) string {
-	// Without a mark, the zero byte of the first letter tells the order.
-	if len(data) >= 2 && (data[0] == 0 || data[1] == 0 || data[0] >= 0xfe && data[1] >= 0xfe) {
-		order := unicode.LittleEndian
-		if data[0] == 0 {
-			order = unicode.BigEndian
-		}
-		if decoded, err := unicode.UTF16(order, unicode.UseBOM).NewDecoder().Bytes(data); err == nil {
-			data = decoded
-		}
-	}
-	// Files that were joined have a mark where each began.
-	return lineEnds.Replace(string(bytes.TrimLeft(data, "\ufeff")))
-}
+// Text returns a file's text, with \n at the end of each line.
+func Text(data []byte) string { return lineEnds.Replace(plaintext.Decode(data)) }
 
-var lineEnds = strings.NewReplacer("\r\n\ufeff", "\n", "\n\ufeff", "\n", "\r\n", "\n", "\r", "\n")
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 // Documents returns those documents of a file in YAML or JSON that have content. Aliases and
 // merge keys are resolved, and each node has its place in the file.
 func Documents(file string, data []byte) (all []*yaml.Node, _ *Problem) {
 	text := Text(data)
 	lines := strings.Split(text, "\n")
-	if i := slices.IndexFunc(lines, func(line string) bool { return !utf8.ValidString(line) }); i >= 0 {
-		return nil, atLine(file, lines, i+1, "the line is not valid UTF-8; save the file as UTF-8")
+	for i, line := range lines {
+		if !utf8.ValidString(line) {
+			return nil, atLine(file, lines, i+1, "the line is not valid UTF-8; save the file as UTF-8")
+		}
+		if !plaintext.IsPlain(line) {
+			return nil, atLine(file, lines, i+1, "the line is UTF-16 or begins with a byte order mark; save the file as plain UTF-8")
+		}
 	}
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var doc yaml.Node
@@ -100,9 +89,13 @@ func Field(n *yaml.Node, name string) *yaml.Node {
 // The YAML library gives a syntax error's line in its text alone, and none for the first line.
 var syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
+const unrendered = "the file is a Helm template; render it first, with helm template"
+
+var templateAction = regexp.MustCompile(`^\s*(- +)?([\w./-]+: +)?\{\{`)
+
 func syntax(file string, lines []string, err error) *Problem {
-	if line, cause := pasted.Cause(strings.Join(lines, "\n")); line > 0 {
-		return atLine(file, lines, line, cause)
+	if i := slices.IndexFunc(lines, templateAction.MatchString); i >= 0 {
+		return atLine(file, lines, i+1, unrendered)
 	}
 	text, line := err.Error(), 1
 	if match := syntaxLine.FindStringSubmatch(text); match != nil {

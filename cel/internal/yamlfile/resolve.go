@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/quorate/quorate/cel/pasted"
 )
 
 // maxRepeated bounds the nodes that aliases add to a document.
@@ -31,7 +29,7 @@ func (r *resolver) resolve(n *yaml.Node) *yaml.Node {
 	case n.Kind == yaml.AliasNode:
 		return r.resolve(n.Alias)
 	case n.Kind == yaml.MappingNode && n.Style == yaml.FlowStyle && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode:
-		r.problem = At(r.file, n, pasted.Template) // to YAML, {{ .Values.x }} is a mapping whose key is one
+		r.problem = At(r.file, n, unrendered) // to YAML, {{ .Values.x }} is a mapping whose key is one
 	default:
 		return r.copy(n)
 	}

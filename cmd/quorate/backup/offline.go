@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
@@ -146,7 +145,7 @@ func (o *offlineOptions) readKeys() (keys backup.Keys, _ error) {
 		return keys, err
 	}
 	if keys.Key, err = snapshot.DeriveKey(data); err != nil {
-		return keys, pasted.Explain(data, err)
+		return keys, err
 	}
 	keys.ClusterID, err = snapshot.ClusterID(data)
 	return keys, err

@@ -103,7 +103,7 @@ func TestReadWithOnlyTheStoreAndBundle(t *testing.T) {
 	w.api = nil
 	w.says(0, "save --output-file b.db --store bucket --bundle bundle", "Wrote b.db at revision 1000000002.")
 	check(t, os.WriteFile("tabs", []byte("cluster:\n\tid: a\n"), 0o600))
-	w.says(2, "list --store bucket --bundle tabs", "--bundle: line 2: the line is indented with a tab")
+	w.says(2, "list --store bucket --bundle tabs", "the bundle is not valid YAML: yaml: line 2: found character that cannot start any token")
 	w.says(1, "export --store bucket --bundle bundle", "Not exported: the value is damaged")
 }
 

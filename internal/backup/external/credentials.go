@@ -1,7 +1,6 @@
 package external
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
@@ -17,6 +16,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/plaintext"
 	"github.com/quorate/quorate/internal/etcd/login"
 )
 
@@ -84,10 +84,8 @@ func usesTLS(endpoints []string, names settingNames) (bool, error) {
 	return hasTLS, nil
 }
 
-// trimText removes the line break that echo appends, and the byte order mark with which some editors begin a file.
-func trimText(text []byte) []byte {
-	return bytes.TrimRight(bytes.TrimPrefix(text, []byte("\ufeff")), "\r\n")
-}
+// trimText decodes a value, and removes the line break that echo appends.
+func trimText(text []byte) []byte { return []byte(strings.TrimRight(plaintext.Decode(text), "\r\n")) }
 
 // ParseCredentials reads the data of the Secret of spec.credentialsRef. secret is nil if the spec names none.
 func ParseCredentials(secret map[string][]byte, endpoints []string) (c Credentials, err error) {

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/plaintext"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -76,8 +77,7 @@ func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v
 		return store.Options{}, fmt.Errorf("get Secret %s: %w", name, err)
 	}
 	for _, field := range fields {
-		// echo ends a value with a line break, and some editors begin it with a byte order mark.
-		*field.into = strings.TrimSpace(strings.TrimPrefix(string(secret.Data[field.key]), "\ufeff"))
+		*field.into = strings.TrimSpace(plaintext.Decode(secret.Data[field.key])) // echo ends a value with a line break.
 		switch {
 		case *field.into == "" && field.key == store.KeyAccessKeyID && len(secret.Data[store.KeyAccountKey]) > 0:
 			return store.Options{}, fmt.Errorf("%w: Secret %s has credentials for Azure; "+

@@ -28,7 +28,8 @@ func TestFromBackup(t *testing.T) {
 		{"no key", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": {}}, "invalid object store settings: Secret factory/keys has no key secretAccessKey; add the store's credentials to the Secret"},
 		{"no certificate", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y"), "ca.crt": []byte("z")},
 			"backup factory/hourly: invalid object store settings: the CA is not a PEM certificate"},
-		{"UTF-16", map[string][]byte{"accessKeyID": []byte("\xff\xfex\x00"), "secretAccessKey": []byte("y")},
+		{"UTF-16", map[string][]byte{"accessKeyID": []byte("\xff\xfex\x00"), "secretAccessKey": []byte("y")}, ""},
+		{"UTF-16 without a mark", map[string][]byte{"accessKeyID": []byte("x\x00"), "secretAccessKey": []byte("y")},
 			"invalid object store settings: the key accessKeyID of Secret factory/keys has multiple lines or is UTF-16; store only the value, in UTF-8"},
 		{"all", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y")}, ""},
 	} {

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/golang-jwt/jwt/v5"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -23,6 +24,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/quorate/quorate/internal/base/plaintext"
 )
 
 // User is the name of etcd's administrator, and of its role.
@@ -87,7 +90,7 @@ func CheckPassword(password string) error {
 		return errors.New("it is missing or empty")
 	case strings.ContainsAny(password, "\r\n"):
 		return errors.New("it contains a line break; use --from-literal or printf instead of echo")
-	case strings.ContainsAny(password, "\x00\ufeff") || strings.ToValidUTF8(password, "") != password:
+	case !plaintext.IsPlain(password) || !utf8.ValidString(password):
 		return errors.New("it is not plain UTF-8 text, or begins with a byte order mark")
 	case len(password) > 72:
 		return errors.New("it is longer than 72 bytes, which is the limit of etcd's password hash")

@@ -7,7 +7,6 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/guard/rejoin"
 )
 
@@ -88,7 +87,7 @@ func Load(path string) (*Config, error) {
 	}
 	c := &Config{}
 	if err := yaml.UnmarshalStrict(content, c); err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrConfig, path, pasted.Explain(content, err))
+		return nil, fmt.Errorf("%w: %s: %w", ErrConfig, path, err)
 	}
 	if err := c.validate(); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrConfig, path, err)

@@ -16,7 +16,6 @@ import (
 	aestransformer "k8s.io/apiserver/pkg/storage/value/encrypt/aes"
 	"k8s.io/apiserver/pkg/storage/value/encrypt/secretbox"
 
-	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -61,7 +60,8 @@ func KeysOfConfiguration(file []byte) (keys Keyring, _ error) {
 			break
 		}
 		if err != nil {
-			return nil, explainYAML(file, err)
+			// The parser's text may quote a key, so only its line is kept.
+			return nil, errors.New(lineNumber.FindString(err.Error()) + "not a valid EncryptionConfiguration in YAML or JSON")
 		}
 		// Talos writes the kind's earlier name.
 		if config.Kind != "EncryptionConfiguration" && config.Kind != "EncryptionConfig" {
@@ -87,14 +87,6 @@ func KeysOfConfiguration(file []byte) (keys Keyring, _ error) {
 }
 
 var lineNumber = regexp.MustCompile(`line \d+: `)
-
-// explainYAML keeps only the line of a parser's error, whose text may quote a key.
-func explainYAML(file []byte, err error) error {
-	if line, cause := pasted.Cause(string(file)); line > 0 {
-		return fmt.Errorf("line %d: %s", line, cause)
-	}
-	return errors.New(lineNumber.FindString(err.Error()) + "not a valid EncryptionConfiguration in YAML or JSON")
-}
 
 func (r *Keyring) add(provider, name, encoded string) error {
 	secret, err := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded))

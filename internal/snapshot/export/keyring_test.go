@@ -83,8 +83,8 @@ func TestInvalidConfiguration(t *testing.T) {
 	none := "found no EncryptionConfiguration with providers; use the file that the API server's --encryption-provider-config names"
 	for file, want := range map[string]string{
 		"": none, "kind: Secret": none,
-		secret(1):               "line 1: not a valid EncryptionConfiguration in YAML or JSON",
-		"```\n" + configuration: "line 1: the line is a Markdown code fence; remove it",
+		secret(1):    "line 1: not a valid EncryptionConfiguration in YAML or JSON",
+		"a:\n\tb: c": "line 2: not a valid EncryptionConfiguration in YAML or JSON",
 		strings.Replace(configuration, secret(1), "'<KEY>'", 1):  `the secret of aescbc key "new" is not base64`,
 		strings.Replace(configuration, secret(4), "c2hvcnQ=", 1): `the secret of secretbox key "box" has 5 bytes; expected 32, or for AES also 16 or 24`,
 		strings.Replace(configuration, "aesgcm", "aes-gcm", 1):   `unknown provider "aes-gcm"; expected aescbc, aesgcm, secretbox, identity or kms`,
