@@ -27,6 +27,8 @@ import (
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // BoundPolicy is any ValidatingAdmissionPolicy with its bindings. It uses the API server's matcher
@@ -48,7 +50,7 @@ func NewBoundPolicy(
 		return nil, errors.New("spec.matchConstraints.resourceRules is required")
 	}
 	b := bind(p, bindings...)
-	env := baseEnvSet()
+	env := expr.BaseEnvSet()
 	if len(options) > 0 {
 		var err error
 		if env, err = env.Extend(environment.VersionedOptions{IntroducedVersion: version.MajorMinor(1, 0), EnvOptions: options}); err != nil {

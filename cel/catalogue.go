@@ -3,6 +3,8 @@ package cel
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // Catalogue is a folder of rules, sorted by resource, then ID. It is read-only
@@ -48,7 +50,7 @@ func (c *Catalogue) sort() {
 }
 
 // Mentions reports whether the rule's expression uses an identifier such as oldSelf, also through its variables.
-func (r *Rule) Mentions(variable string) bool { return mentions(r.usesOf(r.Expression), variable) }
+func (r *Rule) Mentions(variable string) bool { return expr.Mentions(r.usesOf(r.Expression), variable) }
 
 // RunsOn gives the operations that the rule is judged on, the default filled in.
 func (r *Rule) RunsOn() []Operation {

@@ -9,6 +9,8 @@ import (
 	"github.com/google/cel-go/common/operators"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // WebhookCondition returns a match condition with which the API server skips the webhook for an
@@ -20,7 +22,7 @@ import (
 func WebhookCondition(c *Catalogue) (string, error) {
 	var clauses []string
 	for _, r := range c.Rules {
-		if !r.In(LayerWebhook) || !r.covers(Update, Main) || isBuiltIn(r.AppliesTo()[0]) {
+		if !r.In(LayerWebhook) || !r.covers(Update, Main) || resources.IsBuiltIn(r.AppliesTo()[0]) {
 			continue
 		}
 		more, err := r.updateClauses()
@@ -47,12 +49,12 @@ const differsBeyondProtection = `[object, oldObject].exists(o, ` +
 
 // updateClauses returns expressions of which one is true if the rule could refuse an update.
 func (r *Rule) updateClauses() (clauses []string, _ error) {
-	if _, err := parse(r.Expression); err != nil {
+	if _, err := expr.Parse(r.Expression); err != nil {
 		return nil, err
 	}
 	// Such a rule refuses an object that is invalid already, whatever the update changes. Only
 	// a CRD rule on a node that is unchanged lets it pass.
-	if !r.Mentions(oldSelfVar) && (!r.In(LayerCRD) || r.Path == "") {
+	if !r.Mentions(expr.OldSelf) && (!r.In(LayerCRD) || r.Path == "") {
 		for _, resource := range r.AppliesTo() {
 			clauses = append(clauses, fmt.Sprintf("request.resource.resource == %q", resource))
 		}
@@ -68,12 +70,12 @@ func (r *Rule) updateClauses() (clauses []string, _ error) {
 		}
 	}
 	for _, expression := range expressions {
-		parsed, err := parse(expression)
+		parsed, err := expr.Parse(expression)
 		if err != nil {
 			return nil, err
 		}
 		for _, e := range ast.MatchDescendants(ast.NavigateAST(parsed), ast.KindMatcher(ast.IdentKind)) {
-			if strings.TrimPrefix(e.AsIdent(), ".") == selfVar {
+			if strings.TrimPrefix(e.AsIdent(), ".") == expr.Self {
 				clauses = append(clauses, differs(selected(e)))
 			}
 		}

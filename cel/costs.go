@@ -13,6 +13,9 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
 	"k8s.io/apiserver/pkg/cel/environment"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // CheckCosts fails where an API server would refuse CRDs, into which the catalogue's rules were
@@ -28,7 +31,7 @@ func CheckCosts(c *Catalogue, injected []*apiextensionsv1.CustomResourceDefiniti
 				continue
 			}
 			if rule, ok := c.Rule(cost.rule); ok {
-				problem = &SourceError{File: rule.File, Problem: cost.text}
+				problem = &yamlfile.SourceError{File: rule.File, Problem: cost.text}
 			}
 			problems = append(problems, problem)
 		}
@@ -53,7 +56,7 @@ func (c *crdCheck) cost(schema *apiextensions.JSONSchemaProps, v apiextensions.V
 	if missing := unbounded(schema, "self", words.FindAllString(v.Rule+" "+v.MessageExpression, -1)); len(missing) > 0 {
 		way = "set these limits in the CRD: " + strings.Join(missing, ", ")
 	}
-	c.problems = append(c.problems, &costError{idIn(v.Message), fmt.Sprintf(
+	c.problems = append(c.problems, &costError{crdschema.IDIn(v.Message), fmt.Sprintf(
 		"%s: estimated cost of its %s is %d, limit is %d (exceeded by a factor of %.3g in Kubernetes 1.%d); simplify it, or %s",
 		named(v), what, cost, validation.StaticEstimatedCostLimit, float64(cost)/validation.StaticEstimatedCostLimit, slices.Max(SupportedMinors), way)})
 }

@@ -11,6 +11,8 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel/model"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/common"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 // treeBuilder walks a schema as the stock validator's constructor does.
@@ -129,7 +131,7 @@ func (b *treeBuilder) property(p buildPlace, name string) *crdNode {
 	rules := p.rules.Properties[name]
 	return b.node(buildPlace{
 		rules: &rules, schema: &s, values: p.values.properties[name].(*nodeSchema),
-		isRoot: s.XEmbeddedResource, declType: declType, path: join(p.path, name),
+		isRoot: s.XEmbeddedResource, declType: declType, path: crdschema.Join(p.path, name),
 	})
 }
 

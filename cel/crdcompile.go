@@ -13,11 +13,10 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/utils/ptr"
-)
 
-// foreignID begins the ID of a CRD rule that has none; the path of its node
-// follows.
-const foreignID = "crd"
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
+)
 
 // crdRule is one compiled x-kubernetes-validations entry.
 type crdRule struct {
@@ -65,7 +64,7 @@ type nodeCompiler struct {
 
 // compileAll compiles all of the node's rules; each that fails is an error.
 func (c *nodeCompiler) compileAll() ([]crdRule, error) {
-	results, err := schemacel.Compile(c.schema, c.declType, celconfig.PerCallLimit, baseEnvSet(), schemacel.StoredExpressionsEnvLoader())
+	results, err := schemacel.Compile(c.schema, c.declType, celconfig.PerCallLimit, expr.BaseEnvSet(), schemacel.StoredExpressionsEnvLoader())
 	if err != nil {
 		return nil, fmt.Errorf("compile rules at %q: %w", c.path, err)
 	}
@@ -102,13 +101,13 @@ func (c *nodeCompiler) compileOne(source apiextensionsv1.ValidationRule) (crdRul
 	if err != nil {
 		return rule, err
 	}
-	program, checked, err := compileExpression(env, source.Rule, celgo.BoolType)
+	program, checked, err := expr.Compile(env, source.Rule, celgo.BoolType)
 	if err != nil {
 		return rule, c.failed(rule, err)
 	}
 	rule.program, rule.usesOldSelf = program, referencesOldSelf(checked)
 	if source.MessageExpression != "" {
-		if rule.message, _, err = compileExpression(env, source.MessageExpression, celgo.StringType); err != nil {
+		if rule.message, _, err = expr.Compile(env, source.MessageExpression, celgo.StringType); err != nil {
 			return rule, c.failed(rule, fmt.Errorf("messageExpression: %w", err))
 		}
 	}
@@ -117,18 +116,7 @@ func (c *nodeCompiler) compileOne(source apiextensionsv1.ValidationRule) (crdRul
 }
 
 func (c *nodeCompiler) newRule(source apiextensionsv1.ValidationRule) crdRule {
-	return crdRule{id: ruleID(source, c.path), source: source, optional: ptr.Deref(source.OptionalOldSelf, false)}
-}
-
-// ruleID is what ends the message in parentheses, or else names the node.
-func ruleID(source apiextensionsv1.ValidationRule, path string) string {
-	if match := trailingID.FindStringSubmatch(strings.TrimSpace(source.Message)); match != nil {
-		return match[1]
-	}
-	if path == "" {
-		return foreignID
-	}
-	return foreignID + "." + path
+	return crdRule{id: crdschema.RuleID(source, c.path), source: source, optional: ptr.Deref(source.OptionalOldSelf, false)}
 }
 
 // setKeys tells the rules of a schema apart: those that share an ID are numbered

@@ -1,43 +1,16 @@
 package cel
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 
 	celgo "github.com/google/cel-go/cel"
 	schemacel "k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
 	"k8s.io/apimachinery/pkg/util/version"
-	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/environment"
-	"k8s.io/apiserver/pkg/cel/library"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
-
-// baseEnvSet is the API server's, of this version.
-func baseEnvSet() *environment.EnvSet {
-	return environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion())
-}
-
-// compileExpression compiles with the API server's limits, for one of the types
-// wanted.
-func compileExpression(env *celgo.Env, expression string, want ...*celgo.Type) (celgo.Program, *celgo.Ast, error) {
-	checked, issues := env.Compile(expression)
-	if issues.Err() != nil {
-		return nil, nil, issues.Err()
-	}
-	if len(want) > 0 && !slices.ContainsFunc(want, checked.OutputType().IsExactType) {
-		return nil, nil, fmt.Errorf("%w: want %s, got %s", ErrExpressionType, want[0], checked.OutputType())
-	}
-	program, err := env.Program(checked,
-		celgo.CostLimit(celconfig.PerCallLimit),
-		celgo.CostTracking(&library.CostEstimator{}),
-		celgo.InterruptCheckFrequency(celconfig.CheckFrequency))
-	return program, checked, err
-}
-
-// ErrExpressionType says that an expression gives another type than its place wants.
-var ErrExpressionType = errors.New("expression has the wrong type")
 
 func referencesOldSelf(checked *celgo.Ast) bool {
 	for _, reference := range checked.NativeRep().ReferenceMap() {
@@ -67,7 +40,7 @@ func (c *nodeCompiler) newEnv(optional bool) (*celgo.Env, error) {
 	if optional {
 		oldSelf = celgo.OptionalType(oldSelf)
 	}
-	set, err := baseEnvSet().Extend(environment.VersionedOptions{
+	set, err := expr.BaseEnvSet().Extend(environment.VersionedOptions{
 		IntroducedVersion: version.MajorMinor(1, 0),
 		EnvOptions: []celgo.EnvOption{
 			celgo.Variable(schemacel.ScopedVarName, self.CelType()),

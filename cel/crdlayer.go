@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	structuralschema "k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	schemacel "k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
@@ -16,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/common"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 // Layered judges a request as one layer of the API server does. It is safe for
@@ -62,29 +63,18 @@ func NewCRDLayer(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition)
 }
 
 func compileSchema(version apiextensionsv1.CustomResourceDefinitionVersion) (compiledSchema, error) {
-	structural, err := structuralOf(version)
+	structural, err := crdschema.Structural(version)
 	if err != nil {
 		return compiledSchema{}, err
 	}
 	compiled := compiledSchema{structural: structural, validator: schemacel.NewValidator(structural, true, celconfig.PerCallLimit)}
-	eachNode(version.Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
+	crdschema.EachNode(version.Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
 		for _, rule := range node.XValidations {
 			text := strings.TrimSpace(cmp.Or(rule.Message, rule.Rule))
-			compiled.names = append(compiled.names, ruleName{text: text, id: ruleID(rule, path)})
+			compiled.names = append(compiled.names, ruleName{text: text, id: crdschema.RuleID(rule, path)})
 		}
 	})
 	return compiled, nil
-}
-
-func structuralOf(version apiextensionsv1.CustomResourceDefinitionVersion) (*structuralschema.Structural, error) {
-	if version.Schema == nil || version.Schema.OpenAPIV3Schema == nil {
-		return nil, ErrNoSchemaNode
-	}
-	internal := &apiextensions.JSONSchemaProps{}
-	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(version.Schema.OpenAPIV3Schema, internal, nil); err != nil {
-		return nil, fmt.Errorf("convert schema: %w", err)
-	}
-	return structuralschema.NewStructural(internal)
 }
 
 func orderOf(c *Catalogue) map[string]int {
@@ -173,7 +163,7 @@ func (s compiledSchema) finding(err *field.Error) Finding {
 }
 
 func (s compiledSchema) ruleBehind(message string) string {
-	if id := idIn(message); id != "" {
+	if id := crdschema.IDIn(message); id != "" {
 		return id
 	}
 	for _, name := range s.names {
@@ -181,16 +171,7 @@ func (s compiledSchema) ruleBehind(message string) string {
 			return name.id
 		}
 	}
-	return foreignID
-}
-
-// idIn gives the rule's ID at the end of a message, or nothing for a rule that
-// was not injected.
-func idIn(message string) string {
-	if match := trailingID.FindStringSubmatch(message); match != nil {
-		return match[1]
-	}
-	return ""
+	return crdschema.ForeignID
 }
 
 func unquote(s string) string {

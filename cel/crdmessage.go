@@ -1,15 +1,14 @@
 package cel
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
 	schemacel "k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
-	celconfig "k8s.io/apiserver/pkg/apis/cel"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // crdActivation binds self and oldSelf.
@@ -71,29 +70,16 @@ func (j *crdJudge) message(r *crdRule, a *crdActivation) (string, error) {
 	if r.message == nil {
 		return r.fallback(), nil
 	}
-	result, cost, err := evaluate(j.ctx, r.message, a)
+	result, cost, err := expr.Evaluate(j.ctx, r.message, a)
 	switch {
 	case cost > uint64(j.budget):
-		return "", errMessageBudget
+		return "", expr.ErrMessageBudget
 	case overLimit(err):
 		return "", fmt.Errorf("no further validation rules will be run due to call cost exceeds limit for messageExpression: %q", r.source.MessageExpression)
 	}
 	j.budget -= int64(cost)
-	if text, ok := messageText(result); ok && err == nil {
+	if text, ok := expr.MessageText(result); ok && err == nil {
 		return text, nil
 	}
 	return r.fallback(), nil
-}
-
-var errMessageBudget = errors.New("messageExpression evaluation failed due to running out of cost budget, no further validation rules will be run")
-
-// messageText accepts what the API server does: one line, not empty, of 5 KiB at
-// most.
-func messageText(result ref.Val) (string, bool) {
-	if result == nil {
-		return "", false
-	}
-	text, ok := result.Value().(string)
-	text = strings.TrimSpace(text)
-	return text, ok && text != "" && len(text) <= celconfig.MaxEvaluatedMessageExpressionSizeBytes && !strings.Contains(text, "\n")
 }

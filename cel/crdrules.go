@@ -3,16 +3,15 @@ package cel
 import (
 	"context"
 	"errors"
-	"math"
 
-	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/types"
-	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // crdJudge evaluates a tree's rules with the stock validator's verdicts, texts
@@ -36,7 +35,7 @@ func (t *crdTree) judge(ctx context.Context, self, old any) ([]Finding, []string
 func (j *crdJudge) visit(w *crdWalk, n *crdNode, self, oldSelf any) bool {
 	rules := w.tree.rules[n.index]
 	if j.budget <= 0 {
-		j.fail(w, EngineRule, outOfBudget)
+		j.fail(w, EngineRule, expr.OutOfBudget)
 		return false
 	}
 	a := newCRDActivation(rules, n, self, oldSelf)
@@ -62,9 +61,9 @@ func (j *crdJudge) rule(w *crdWalk, n *crdNode, r *crdRule, a *crdActivation, se
 		j.fail(w, r.id, err.Error())
 		return false
 	}
-	result, cost, err := evaluate(j.ctx, r.program, r.vars(a))
+	result, cost, err := expr.Evaluate(j.ctx, r.program, r.vars(a))
 	if cost > uint64(j.budget) {
-		j.fail(w, EngineRule, outOfBudget)
+		j.fail(w, EngineRule, expr.OutOfBudget)
 		return false
 	}
 	j.budget -= int64(cost)
@@ -77,17 +76,6 @@ func (j *crdJudge) rule(w *crdWalk, n *crdNode, r *crdRule, a *crdActivation, se
 	}
 	return j.deny(w, n, r, a, self)
 }
-
-// evaluate runs a program. A cost that is not known is above any budget.
-func evaluate(ctx context.Context, program celgo.Program, vars any) (ref.Val, uint64, error) {
-	result, details, err := program.ContextEval(ctx, vars)
-	if cost := details.ActualCost(); cost != nil {
-		return result, *cost, err
-	}
-	return nil, math.MaxUint64, err
-}
-
-const outOfBudget = "validation failed due to running out of cost budget, no further validation rules will be run"
 
 // overLimit: a call above its own limit ends the evaluation of all rules.
 func overLimit(err error) bool {

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // EngineRule is the rule ID of findings that are about the request or the engine
@@ -141,7 +142,7 @@ func (r *Request) complete() error {
 // version is the one the object is written in, of those that are served.
 func (rules *resourceRules) version(r *Request) (string, error) {
 	apiVersion, _ := r.subject()["apiVersion"].(string)
-	if apiVersion == "" || isBuiltIn(r.Resource) { // the API server converts those to the one version that rules know
+	if apiVersion == "" || resources.IsBuiltIn(r.Resource) { // the API server converts those to the one version that rules know
 		return rules.storage, nil
 	}
 	version, ok := strings.CutPrefix(apiVersion, rules.group+"/")

@@ -14,6 +14,9 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/common"
 	"k8s.io/apiserver/pkg/cel/environment"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // The comparison is over rules of scaling and of bootstrap members.
@@ -53,7 +56,7 @@ func newCompared(t testing.TB) compared {
 		c.Rules = append(c.Rules, r)
 	}
 	c.sort()
-	crd, _ := findCRD(c.Group, "etcds", crds)
+	crd, _ := crdschema.Find(c.Group, "etcds", crds)
 	injected, err := Inject(c, []*apiextensionsv1.CustomResourceDefinition{crd})
 	if err != nil {
 		t.Fatal(err)
@@ -96,7 +99,7 @@ func byPolicy(ctx context.Context, t testing.TB, c *Catalogue, r *Request) func(
 	if err != nil || len(policies) != 1 {
 		t.Fatalf("%d policies: %v", len(policies), err)
 	}
-	compiler, err := admissioncel.NewCompositedCompiler(baseEnvSet())
+	compiler, err := admissioncel.NewCompositedCompiler(expr.BaseEnvSet())
 	if err != nil {
 		t.Fatal(err)
 	}

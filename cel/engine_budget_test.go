@@ -9,6 +9,8 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/util/diff"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // long is a name by which a match costs a thousand times its pattern's length/4.
@@ -80,7 +82,7 @@ func TestNoBudgetNoVerdict(t *testing.T) {
 	w := &crdWalk{tree: e.resources["widgets"].trees["v1"], new: parts(2), visitor: j}
 	w.run()
 	wantVerdict(t, VerdictOf(j.findings), VerdictOf([]Finding{
-		{Rule: EngineRule, Outcome: RuleError, Message: outOfBudget, Field: "spec.parts[0]"}}))
+		{Rule: EngineRule, Outcome: RuleError, Message: expr.OutOfBudget, Field: "spec.parts[0]"}}))
 }
 
 func TestRatchetedMessagesThatFailAreWarnings(t *testing.T) {
@@ -103,7 +105,7 @@ func TestGateRulesShareTheBudgetOfARequest(t *testing.T) {
 		t.Fatalf("%s with %d findings", v.Outcome, len(v.Findings))
 	}
 	for _, f := range v.Findings {
-		if f != (Finding{Rule: EngineRule, Outcome: RuleError, Message: outOfBudget, Field: "spec"}) {
+		if f != (Finding{Rule: EngineRule, Outcome: RuleError, Message: expr.OutOfBudget, Field: "spec"}) {
 			t.Errorf("finding %+v", f)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 func TestHandles(t *testing.T) {
@@ -84,7 +86,7 @@ func TestNewRefuses(t *testing.T) {
 		})
 	}
 	_, err := New(widgetRules(good, gadget), crds(newWidgetCRD(t)))
-	if !errors.Is(err, ErrNotGenerated) || !errors.Is(err, ErrNoCRD) {
+	if !errors.Is(err, ErrNotGenerated) || !errors.Is(err, crdschema.ErrNoCRD) {
 		t.Errorf("not joined: %v", err)
 	}
 }

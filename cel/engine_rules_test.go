@@ -11,6 +11,8 @@ import (
 	"github.com/google/cel-go/common/types/traits"
 	"github.com/google/cel-go/interpreter"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 func TestWithRuleChangesOneRule(t *testing.T) {
@@ -118,7 +120,7 @@ func TestRuleEnv(t *testing.T) {
 // partText shows self and oldSelf.
 func partText(a interpreter.Activation) string {
 	var words []string
-	for _, name := range []string{selfVar, oldSelfVar} {
+	for _, name := range []string{expr.Self, expr.OldSelf} {
 		switch v, _ := a.ResolveName(name); part := v.(type) {
 		case traits.Mapper:
 			words = append(words, fmt.Sprint(part.Get(types.String("name")).Value(), " ", part.Get(types.String("size")).Value()))

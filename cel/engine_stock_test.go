@@ -11,6 +11,8 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/util/diff"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 //
@@ -102,7 +104,7 @@ func allRules(e *Engine) []crdRule {
 // refusalMark is what a refusal by the rule contains, whatever its message says.
 func refusalMark(r crdRule) string {
 	switch {
-	case trailingID.MatchString(r.source.Message):
+	case crdschema.IDIn(r.source.Message) != "":
 		return "(" + r.id + ")"
 	case r.source.Reason != nil && *r.source.Reason == apiextensionsv1.FieldValueDuplicate:
 		return "FieldValueDuplicate"

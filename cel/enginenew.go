@@ -6,6 +6,9 @@ import (
 	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // ErrNotGenerated says that a CRD does not hold a rule as the catalogue has it.
@@ -29,13 +32,13 @@ func New(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (*Engin
 		}
 	}
 	for _, r := range c.Rules {
-		if isBuiltIn(r.AppliesTo()[0]) {
+		if resources.IsBuiltIn(r.AppliesTo()[0]) {
 			problems = append(problems, e.addBuiltInRule(r))
 			continue
 		}
 		for _, resource := range r.AppliesTo() {
-			if _, ok := findCRD(c.Group, resource, crds); !ok {
-				problems = append(problems, fmt.Errorf("compile rule %s: %w: %s.%s", r.ID, ErrNoCRD, resource, c.Group))
+			if _, ok := crdschema.Find(c.Group, resource, crds); !ok {
+				problems = append(problems, fmt.Errorf("compile rule %s: %w: %s.%s", r.ID, crdschema.ErrNoCRD, resource, c.Group))
 			}
 		}
 	}
@@ -55,7 +58,7 @@ func (e *Engine) addBuiltInRule(r *Rule) error {
 	}
 	for _, resource := range r.AppliesTo() {
 		if e.resources[resource] == nil {
-			kind := builtIns()[resource].Kind
+			kind := resources.BuiltIns()[resource].Kind
 			e.resources[resource] = &resourceRules{group: kind.Group, kind: kind.Kind, storage: kind.Version}
 		}
 		e.resources[resource].gates = append(e.resources[resource].gates, gate)
@@ -92,12 +95,12 @@ func newResourceRules(c *Catalogue, crd *apiextensionsv1.CustomResourceDefinitio
 }
 
 func newVersionTree(c *Catalogue, resource string, version apiextensionsv1.CustomResourceDefinitionVersion) (*crdTree, error) {
-	s, err := structuralOf(version)
+	s, err := crdschema.Structural(version)
 	if err != nil {
 		return nil, fmt.Errorf("read schema: %w", err)
 	}
 	judged := func(source apiextensionsv1.ValidationRule, path string) bool {
-		r, ok := c.Rule(ruleID(source, path))
+		r, ok := c.Rule(crdschema.RuleID(source, path))
 		return !ok || r.In(LayerWebhook)
 	}
 	tree, err := newCRDTree(s, judged)

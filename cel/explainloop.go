@@ -10,6 +10,8 @@ import (
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/common/types/traits"
 	"github.com/google/cel-go/interpreter"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // predicates are the macros whose last argument is a condition on each item, and
@@ -92,7 +94,7 @@ func itemsOf(over ref.Val, two bool) []loopItem {
 			key := it.Next()
 			items = append(items, loopItem{key, all.Get(key)})
 		}
-		slices.SortFunc(items, func(a, b loopItem) int { return strings.Compare(valueText(a.first), valueText(b.first)) })
+		slices.SortFunc(items, func(a, b loopItem) int { return strings.Compare(expr.ValueText(a.first), expr.ValueText(b.first)) })
 	}
 	return items
 }

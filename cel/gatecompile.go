@@ -17,6 +17,9 @@ import (
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/environment"
 	"k8s.io/apiserver/pkg/cel/library"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // gateRule is a compiled rule of the webhook that no CRD holds.
@@ -65,7 +68,7 @@ const (
 )
 
 func newWebhookEnv(more ...celgo.EnvOption) (*celgo.Env, error) {
-	live := celgo.Variable(liveVar, celgo.MapType(celgo.StringType, celgo.DynType))
+	live := celgo.Variable(expr.Live, celgo.MapType(celgo.StringType, celgo.DynType))
 	return newTypedGateEnv(celgo.DynType, []*apiservercel.DeclType{factsType}, webhookVariables(append(more, live)...)...)
 }
 
@@ -81,11 +84,11 @@ func newGateEnv(variables ...celgo.EnvOption) (*celgo.Env, error) {
 func newTypedGateEnv(self *celgo.Type, declared []*apiservercel.DeclType, variables ...celgo.EnvOption) (*celgo.Env, error) {
 	request := admissioncel.BuildRequestType()
 	options := append([]celgo.EnvOption{
-		celgo.Variable(selfVar, self),
-		celgo.Variable(oldSelfVar, self),
+		celgo.Variable(expr.Self, self),
+		celgo.Variable(expr.OldSelf, self),
 		celgo.Variable(admissioncel.RequestVarName, request.CelType()),
 	}, variables...)
-	set, err := baseEnvSet().Extend(environment.VersionedOptions{
+	set, err := expr.BaseEnvSet().Extend(environment.VersionedOptions{
 		IntroducedVersion: version.MajorMinor(1, 0),
 		EnvOptions:        options,
 		DeclTypes:         append([]*apiservercel.DeclType{request}, declared...),
@@ -120,7 +123,7 @@ func newGateRule(r *Rule) (*gateRule, error) {
 }
 
 func compileGateRule(r *Rule) (*gateRule, error) {
-	g := &gateRule{rule: r, action: r.Action, path: steps(r.Path), field: join(r.Path, strings.TrimPrefix(r.FieldPath, "."))}
+	g := &gateRule{rule: r, action: r.Action, path: crdschema.Steps(r.Path), field: crdschema.Join(r.Path, strings.TrimPrefix(r.FieldPath, "."))}
 	env, messageEnv, err := r.gateEnvs()
 	if err != nil {
 		return nil, err
@@ -155,7 +158,7 @@ func (r *Rule) compile(env *celgo.Env, expression string, defined []Variable, wa
 	if problem, ok := undefinedVariable(expression, defined); ok {
 		return nil, nil, errors.New(problem.Detail())
 	}
-	program, checked, err := compileExpression(env, expression, want...)
+	program, checked, err := expr.Compile(env, expression, want...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -177,7 +180,7 @@ func compileReads(r *Rule) ([]gateRead, error) {
 			if err != nil {
 				return nil, err
 			}
-			read.program, _, err = compileExpression(env, expression, celgo.StringType, celgo.DynType)
+			read.program, _, err = expr.Compile(env, expression, celgo.StringType, celgo.DynType)
 			if err != nil {
 				return nil, fmt.Errorf("live.%s.%s: %w", variable, field, err)
 			}
@@ -194,7 +197,7 @@ var ErrUndeclaredLive = errors.New("not declared in the rule's live field")
 func (r *Rule) undeclared(checked *celgo.Ast) error {
 	var problems []error
 	ast.PreOrderVisit(checked.NativeRep().Expr(), ast.NewExprVisitor(func(e ast.Expr) {
-		if e.Kind() != ast.SelectKind || e.AsSelect().Operand().Kind() != ast.IdentKind || e.AsSelect().Operand().AsIdent() != liveVar {
+		if e.Kind() != ast.SelectKind || e.AsSelect().Operand().Kind() != ast.IdentKind || e.AsSelect().Operand().AsIdent() != expr.Live {
 			return
 		}
 		if name := e.AsSelect().FieldName(); r.Live[name].Resource == "" {

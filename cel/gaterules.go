@@ -18,6 +18,9 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/common"
 	"k8s.io/apiserver/pkg/cel/library"
+
+	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // covers reports whether the rule is judged for such a request.
@@ -109,9 +112,9 @@ func (g *gateRule) evaluate(ctx context.Context, vars *gateVars, budget *uint64)
 		return g.failed(err.Error()), false
 	}
 	a := vars.of(ctx, g, budget)
-	result, cost, err := evaluate(ctx, g.program, a)
+	result, cost, err := expr.Evaluate(ctx, g.program, a)
 	if !spend(budget, cost) {
-		return g.unfinished(outOfBudget), false
+		return g.unfinished(expr.OutOfBudget), false
 	}
 	switch {
 	case err != nil:
@@ -121,11 +124,11 @@ func (g *gateRule) evaluate(ctx context.Context, vars *gateVars, budget *uint64)
 	}
 	message := strings.TrimSpace(g.rule.Message)
 	if g.message != nil {
-		text, cost, err := evaluate(ctx, g.message, a)
+		text, cost, err := expr.Evaluate(ctx, g.message, a)
 		if !spend(budget, cost) {
-			return g.unfinished(errMessageBudget.Error()), false
+			return g.unfinished(expr.ErrMessageBudget.Error()), false
 		}
-		if better, ok := messageText(text); ok && err == nil {
+		if better, ok := expr.MessageText(text); ok && err == nil {
 			message = better
 		}
 		if g.rule.Own != nil {
@@ -220,15 +223,15 @@ type gateActivation struct {
 // ResolveName implements interpreter.Activation.
 func (a *gateActivation) ResolveName(name string) (any, bool) {
 	switch name {
-	case selfVar:
+	case expr.Self:
 		return a.self, true
-	case oldSelfVar:
+	case expr.OldSelf:
 		return a.oldSelf, true
 	case admissioncel.RequestVarName:
 		return a.admissionRequest(), true
 	case admissioncel.AuthorizerVarName:
 		return a.authorizerValue(), a.request.Authorizer != nil
-	case liveVar:
+	case expr.Live:
 		return a.liveValue(), true
 	case factsVar:
 		if a.facts == nil {
@@ -262,7 +265,7 @@ func (v *gateVars) admissionRequest() ref.Val {
 		return v.admission
 	}
 	r, kind := v.request, metav1.GroupVersionKind(v.kind)
-	resource := metav1.GroupVersionResource(ResolveResource(r.Resource, v.kind.GroupVersion()))
+	resource := metav1.GroupVersionResource(resources.Resolve(r.Resource, v.kind.GroupVersion()))
 	if r.Subresource == Scale {
 		kind = metav1.GroupVersionKind{Group: "autoscaling", Version: "v1", Kind: "Scale"}
 	}

@@ -3,22 +3,13 @@ package cel
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-)
 
-var (
-	// ErrNoCRD says that a rule's resource has no CustomResourceDefinition.
-	ErrNoCRD = errors.New("no such CustomResourceDefinition")
-	// ErrNoSchemaNode says that a rule's path leads nowhere in a schema.
-	ErrNoSchemaNode = errors.New("no such schema node")
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
-
-// trailingID is the mark of an injected rule: its ID ends the message.
-var trailingID = regexp.MustCompile(` \(([a-z][a-z0-9]*(?:-[a-z0-9]+)*)\)$`)
 
 // Inject writes the rules of the CRD layer into copies of the CRDs, in catalogue
 // order, at their node in each version. Rules that were injected before, known
@@ -29,7 +20,7 @@ func Inject(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*
 	out := make([]*apiextensionsv1.CustomResourceDefinition, len(crds))
 	for i, crd := range crds {
 		out[i] = crd.DeepCopy()
-		for _, schema := range schemas(out[i]) {
+		for _, schema := range crdschema.OfVersions(out[i]) {
 			dropInjected(schema)
 		}
 	}
@@ -48,9 +39,9 @@ func Inject(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*
 }
 
 func injectRule(group, resource string, r *Rule, crds []*apiextensionsv1.CustomResourceDefinition) error {
-	crd, ok := findCRD(group, resource, crds)
+	crd, ok := crdschema.Find(group, resource, crds)
 	if !ok {
-		return fmt.Errorf("inject rule %s: %w: %s.%s", r.ID, ErrNoCRD, resource, group)
+		return fmt.Errorf("inject rule %s: %w: %s.%s", r.ID, crdschema.ErrNoCRD, resource, group)
 	}
 	var problems []error
 	for i := range crd.Spec.Versions {
@@ -59,7 +50,7 @@ func injectRule(group, resource string, r *Rule, crds []*apiextensionsv1.CustomR
 			problems = append(problems, noNode(r, resource, version.Name))
 			continue
 		}
-		if !injectAt(version.Schema.OpenAPIV3Schema, steps(r.Path), validationOf(r)) {
+		if !injectAt(version.Schema.OpenAPIV3Schema, crdschema.Steps(r.Path), validationOf(r)) {
 			problems = append(problems, noNode(r, resource, version.Name))
 		}
 	}
@@ -67,24 +58,7 @@ func injectRule(group, resource string, r *Rule, crds []*apiextensionsv1.CustomR
 }
 
 func noNode(r *Rule, resource, version string) error {
-	return fmt.Errorf("inject rule %s: %w: path %q in version %s of %s", r.ID, ErrNoSchemaNode, r.Path, version, resource)
-}
-
-func findCRD(group, resource string, crds []*apiextensionsv1.CustomResourceDefinition) (*apiextensionsv1.CustomResourceDefinition, bool) {
-	for _, crd := range crds {
-		if crd.Spec.Group == group && crd.Spec.Names.Plural == resource {
-			return crd, true
-		}
-	}
-	return nil, false
-}
-
-// steps splits a rule's path; the root has none.
-func steps(path string) []string {
-	if path == "" {
-		return nil
-	}
-	return strings.Split(path, ".")
+	return fmt.Errorf("inject rule %s: %w: path %q in version %s of %s", r.ID, crdschema.ErrNoSchemaNode, r.Path, version, resource)
 }
 
 // injectAt appends the rule to the node at the end of path. Properties are
@@ -113,41 +87,15 @@ func validationOf(r *Rule) apiextensionsv1.ValidationRule {
 	}
 }
 
-func schemas(crd *apiextensionsv1.CustomResourceDefinition) []*apiextensionsv1.JSONSchemaProps {
-	var out []*apiextensionsv1.JSONSchemaProps
-	for _, version := range crd.Spec.Versions {
-		if version.Schema != nil && version.Schema.OpenAPIV3Schema != nil {
-			out = append(out, version.Schema.OpenAPIV3Schema)
-		}
-	}
-	return out
-}
-
 // dropInjected takes injected rules out of a schema and all below it: a rule's
 // path may have changed since.
 func dropInjected(schema *apiextensionsv1.JSONSchemaProps) {
-	eachNode(schema, "", func(_ string, node *apiextensionsv1.JSONSchemaProps) {
+	crdschema.EachNode(schema, "", func(_ string, node *apiextensionsv1.JSONSchemaProps) {
 		node.XValidations = slices.DeleteFunc(node.XValidations, func(v apiextensionsv1.ValidationRule) bool {
-			return idIn(strings.TrimSpace(v.Message)) != ""
+			return crdschema.IDIn(strings.TrimSpace(v.Message)) != ""
 		})
 		if len(node.XValidations) == 0 {
 			node.XValidations = nil
 		}
 	})
-}
-
-// eachNode visits a schema node and all below it; visit may change the node. A
-// path has dots between properties, and [*] for items and values.
-func eachNode(node *apiextensionsv1.JSONSchemaProps, path string, visit func(path string, node *apiextensionsv1.JSONSchemaProps)) {
-	visit(path, node)
-	for name, property := range node.Properties {
-		eachNode(&property, join(path, name), visit)
-		node.Properties[name] = property
-	}
-	if node.Items != nil && node.Items.Schema != nil {
-		eachNode(node.Items.Schema, path+"[*]", visit)
-	}
-	if node.AdditionalProperties != nil && node.AdditionalProperties.Schema != nil {
-		eachNode(node.AdditionalProperties.Schema, path+"[*]", visit)
-	}
 }

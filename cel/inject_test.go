@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 // messagesAt lists the messages of a node's rules, the node found by its path.
 func messagesAt(crd *apiextensionsv1.CustomResourceDefinition, at string) []string {
 	var out []string
-	eachNode(crd.Spec.Versions[0].Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
+	crdschema.EachNode(crd.Spec.Versions[0].Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
 		for _, rule := range node.XValidations {
 			if path == at {
 				out = append(out, rule.Message)
@@ -85,7 +87,7 @@ func TestInjectNamesRuleAndPath(t *testing.T) {
 		"inject rule stray: no such CustomResourceDefinition: gadgets.example.com",
 		`inject rule lost: no such schema node: path "spec.outer.value" in version v1 of widgets`,
 		`inject rule lost: no such schema node: path "spec.outer.value" in version v2 of widgets`))
-	if !errors.Is(err, ErrNoCRD) || !errors.Is(err, ErrNoSchemaNode) {
+	if !errors.Is(err, crdschema.ErrNoCRD) || !errors.Is(err, crdschema.ErrNoSchemaNode) {
 		t.Error("the errors cannot be told apart")
 	}
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/google/cel-go/common/types/ref"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/lazy"
+
+	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // ClusterReader reads the live state for one request. It must remember its answers, because each rule asks again, and must be
@@ -45,20 +48,8 @@ func (r *Request) namespaceLabels() (map[string]string, error) {
 	return r.Cluster.NamespaceLabels(r.Namespace)
 }
 
-// LiveTarget is what a rule reads: an object in a namespace, or with an empty name all of them.
-type LiveTarget struct {
-	Resource, Namespace, Name string
-	// Selector is a label selector that limits the list.
-	Selector string
-}
-
-// String names the target in a message.
-func (t LiveTarget) String() string {
-	if t.Name == "" {
-		return fmt.Sprintf("the %s in namespace %q", t.Resource, t.Namespace)
-	}
-	return fmt.Sprintf("%s %q in namespace %q", t.Resource, t.Name, t.Namespace)
-}
+// LiveTarget is what a live read asks for.
+type LiveTarget = resources.Target
 
 // UnreadError says why each of some targets could not be read.
 type UnreadError struct{ Causes map[LiveTarget]error }
@@ -181,12 +172,12 @@ func (read gateRead) target(a *gateActivation) (LiveTarget, error) {
 	if read.program == nil {
 		return target, nil
 	}
-	result, cost, err := evaluate(context.Background(), read.program, a)
+	result, cost, err := expr.Evaluate(context.Background(), read.program, a)
 	if err != nil {
 		return target, err
 	}
 	if cost == math.MaxUint64 {
-		return target, errors.New(outOfBudget)
+		return target, errors.New(expr.OutOfBudget)
 	}
 	name, ok := result.(types.String)
 	if !ok || name == "" {

@@ -8,7 +8,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/resources"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // DefaultGroup is the API group of a folder whose policy.yaml names none.
@@ -61,9 +62,9 @@ func loadRule(fsys fs.FS, file string) (*Rule, error) {
 		return nil, fmt.Errorf("read rule file: %w", err)
 	}
 	rule := &Rule{File: file}
-	err = DecodeStrict(file, data, rule)
+	err = yamlfile.DecodeStrict(file, data, rule)
 	// Programs that read Resource keep working when a rule is extended to another kind.
-	if first := rule.AppliesTo()[0]; rule.Resource == "" && !isBuiltIn(first) {
+	if first := rule.AppliesTo()[0]; rule.Resource == "" && !resources.IsBuiltIn(first) {
 		rule.Resource = first
 	}
 	return rule, err
@@ -78,14 +79,14 @@ func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {
 		return fmt.Errorf("read policy file: %w", err)
 	}
 	var settings map[string]any
-	if err := DecodeStrict(file, data, &settings); err != nil {
+	if err := yamlfile.DecodeStrict(file, data, &settings); err != nil {
 		return err
 	}
 	if match := settings["match"]; match != nil {
 		fields, isMap := match.(map[string]any)
 		c.Match = &Match{}
 		if !isMap || runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(fields, c.Match, true) != nil {
-			return &SourceError{File: file, Problem: "match: may contain only labels (a map of strings), " +
+			return &yamlfile.SourceError{File: file, Problem: "match: may contain only labels (a map of strings), " +
 				"conditions (a list of {name, expression}) and resources (a map of further matches)"}
 		}
 	}
@@ -99,7 +100,7 @@ func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {
 	case settings["group"] == nil:
 		return nil
 	case !isText || group == "":
-		return &SourceError{File: file, Problem: "group: must be the name of an API group"}
+		return &yamlfile.SourceError{File: file, Problem: "group: must be the name of an API group"}
 	}
 	c.Group = group
 	return nil

@@ -7,6 +7,8 @@ import (
 	"testing/fstest"
 
 	"k8s.io/apimachinery/pkg/util/diff"
+
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 const goodRule = `id: b-rule
@@ -144,7 +146,7 @@ func TestLoadNamesTheMissingFolder(t *testing.T) {
 
 func TestLoadErrorsCarryTheirPlace(t *testing.T) {
 	_, err := Load(rulesIn(map[string]string{"a.yaml": "id: a\nx: 1"}), "rules")
-	var place *SourceError
+	var place *yamlfile.SourceError
 	if !errors.As(err, &place) || place.Line != 2 || place.Column != 1 || place.File != "rules/a.yaml" {
 		t.Errorf("no place in %v", err)
 	}
@@ -157,7 +159,7 @@ func TestDecodeStrictGivesWhatJSONWould(t *testing.T) {
 		Share float64        `json:"share"`
 		None  *int           `json:"none"`
 	}
-	err := DecodeStrict("f.yaml", []byte(lines("any:", "  when: 2026-01-02", "  n: 3", "  f: 1.5", "  l: &l [true, null]",
+	err := yamlfile.DecodeStrict("f.yaml", []byte(lines("any:", "  when: 2026-01-02", "  n: 3", "  f: 1.5", "  l: &l [true, null]",
 		"  again: *l", "flag: true", "share: 2", "none: null")), &out)
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +170,7 @@ func TestDecodeStrictGivesWhatJSONWould(t *testing.T) {
 	if out.Flag == nil || !*out.Flag || out.Share != 2 || out.None != nil {
 		t.Errorf("decoded %+v", out)
 	}
-	err = DecodeStrict("f.yaml", []byte("any: {b: !!binary aGk=, []: {}}\nshare: x\nflag: 99\n"), &out)
+	err = yamlfile.DecodeStrict("f.yaml", []byte("any: {b: !!binary aGk=, []: {}}\nshare: x\nflag: 99\n"), &out)
 	wantText(t, errorText(err), lines(
 		`f.yaml:1:10: any.b: binary data cannot be represented in JSON`,
 		`f.yaml:1:25: any: field names must be strings`,

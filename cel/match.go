@@ -11,6 +11,8 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // Match limits the requests that the API server applies a catalogue's rules to. Rules on built-in
@@ -119,17 +121,17 @@ func BuiltInWebhookMatch(c *Catalogue, target WebhookTarget, controller string) 
 	var clauses []string
 	for _, r := range c.Rules {
 		for _, subresource := range r.RunsFor() {
-			resources := slices.DeleteFunc(slices.Clone(r.AppliesTo()), func(resource string) bool {
-				return !isBuiltIn(resource) || c.Match.targetOf(resource, subresource) != target
+			sent := slices.DeleteFunc(slices.Clone(r.AppliesTo()), func(resource string) bool {
+				return !resources.IsBuiltIn(resource) || c.Match.targetOf(resource, subresource) != target
 			})
-			if !r.In(LayerWebhook) || len(resources) == 0 {
+			if !r.In(LayerWebhook) || len(sent) == 0 {
 				continue
 			}
-			for _, resource := range resources {
+			for _, resource := range sent {
 				at := endpoint{resource, subresource}
 				operations[at] = append(operations[at], r.RunsOn()...)
 			}
-			clause, err := r.couldObject(resources, subresource)
+			clause, err := r.couldObject(sent, subresource)
 			if err != nil {
 				return WebhookMatch{}, fmt.Errorf("rule %s: %w", r.ID, err)
 			}
@@ -160,12 +162,12 @@ func BuiltInWebhookMatch(c *Catalogue, target WebhookTarget, controller string) 
 }
 
 func ruleWithOperations(resource, subresource string, operations []Operation) admissionregistrationv1.RuleWithOperations {
-	gvr := ResolveResource(resource, schema.GroupVersion{})
+	gvr := resources.Resolve(resource, schema.GroupVersion{})
 	rule := admissionregistrationv1.RuleWithOperations{Rule: admissionregistrationv1.Rule{
 		APIGroups: []string{gvr.Group}, APIVersions: []string{gvr.Version}, Resources: []string{path.Join(gvr.Resource, subresource)},
 		Scope: new(admissionregistrationv1.NamespacedScope),
 	}}
-	if builtIns()[resource].ClusterScoped {
+	if resources.BuiltIns()[resource].ClusterScoped {
 		rule.Scope = new(admissionregistrationv1.ClusterScope)
 	}
 	slices.Sort(operations)

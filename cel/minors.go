@@ -17,6 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/environment"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 // SupportedMinors are the Kubernetes 1.x releases that rules are checked for.
@@ -71,7 +73,7 @@ func CheckMinors(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition)
 // checkCRD compiles the rules of every schema node for one version.
 func checkCRD(crd *apiextensionsv1.CustomResourceDefinition, env *environment.EnvSet) []error {
 	var problems []error
-	for _, schema := range schemas(crd) {
+	for _, schema := range crdschema.OfVersions(crd) {
 		internal := &apiextensions.JSONSchemaProps{}
 		if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(schema, internal, nil); err != nil {
 			return []error{fmt.Errorf("convert schema of %s: %w", crd.Name, err)}
@@ -133,7 +135,7 @@ func compileNode(at *validation.CELSchemaContext, env *environment.EnvSet) ([]sc
 
 // named: a rule that was not injected is known by its text.
 func named(rule apiextensions.ValidationRule) string {
-	return "rule " + cmp.Or(idIn(rule.Message), fmt.Sprintf("%q", rule.Rule))
+	return "rule " + cmp.Or(crdschema.IDIn(rule.Message), fmt.Sprintf("%q", rule.Rule))
 }
 
 func (c *crdCheck) result(schema *apiextensions.JSONSchemaProps, v apiextensions.ValidationRule, result schemacel.CompilationResult, cardinality *uint64) {

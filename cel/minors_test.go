@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 func checkWidgets(t testing.TB, rules ...*Rule) error {
@@ -70,7 +72,7 @@ func TestCheckMinorsFindsEachLayersErrors(t *testing.T) {
 func TestCheckMinorsChecksForeignRules(t *testing.T) {
 	foreign := map[string]string{"spec.parts[*]": "self.nam == ''", "spec.notes[*]": "self.nom == ''", "spec.blob": "true"}
 	crd := newWidgetCRD(t)
-	eachNode(crd.Spec.Versions[0].Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
+	crdschema.EachNode(crd.Spec.Versions[0].Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
 		if rule, ok := foreign[path]; ok {
 			node.XValidations = apiextensionsv1.ValidationRules{{Rule: rule}}
 		}
@@ -123,7 +125,7 @@ func TestCheckMinorsCountsItems(t *testing.T) {
 		"without limit":     {ten + ".all(a, " + ten + ".all(b, true))", func(parts *apiextensionsv1.JSONSchemaProps) { parts.MaxItems = nil }},
 	} {
 		crd := newWidgetCRD(t)
-		eachNode(crd.Spec.Versions[0].Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
+		crdschema.EachNode(crd.Spec.Versions[0].Schema.OpenAPIV3Schema, "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
 			if path == "spec.parts" {
 				node.Items.Schema.XValidations = apiextensionsv1.ValidationRules{{Rule: c.rule}}
 				c.change(node)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -120,7 +121,7 @@ func (c *fakeCluster) NamespaceLabels(name string) (map[string]string, error) {
 
 func decodeObject(t *testing.T, text string) (object map[string]any) {
 	t.Helper()
-	if err := cel.DecodeStrict("object", []byte(text), &object); err != nil {
+	if err := yamlfile.DecodeStrict("object", []byte(text), &object); err != nil {
 		t.Fatal(err)
 	}
 	return object

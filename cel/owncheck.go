@@ -22,6 +22,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // RuleProblem is a reason to refuse an AdmissionRule.
@@ -106,7 +108,7 @@ func (c RuleChecker) checkFields(r *Rule) (problems []RuleProblem) {
 		want(false, "spec.namespaceSelector", err.Error())
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
-		want(identForm.MatchString(name), "spec.live."+name, "the name must be a CEL identifier")
+		want(expr.IsIdentifier(name), "spec.live."+name, "the name must be a CEL identifier")
 		want(r.Live[name].Name == "" || r.Live[name].Selector == "", "spec.live."+name, "name and selector cannot both be set")
 	}
 	for i := range r.Variables {
@@ -115,8 +117,8 @@ func (c RuleChecker) checkFields(r *Rule) (problems []RuleProblem) {
 	}
 	// Such a rule would fail on every request, because the object is null.
 	idents := r.usesOf(r.Expression)
-	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !mentionsFree(idents, selfVar), "spec.expression", "a DELETE request has no self; use oldSelf")
-	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !mentionsFree(idents, oldSelfVar), "spec.expression", "a CREATE request has no oldSelf; use self")
+	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !expr.MentionsFree(idents, expr.Self), "spec.expression", "a DELETE request has no self; use oldSelf")
+	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !expr.MentionsFree(idents, expr.OldSelf), "spec.expression", "a CREATE request has no oldSelf; use self")
 	return append(problems, checkExceptions(r)...)
 }
 
@@ -154,8 +156,8 @@ func (c RuleChecker) newTypeChecker(r *Rule) (*typeChecker, error) {
 	}
 	live := apiservercel.NewObjectType(liveType.TypeName(), fields)
 	env, err := newTypedGateEnv(self.CelType(), []*apiservercel.DeclType{self, live, factsType},
-		webhookVariables(celgo.Variable(liveVar, live.CelType()))...)
-	roots := map[string]*apiservercel.DeclType{selfVar: self, oldSelfVar: self, liveVar: live, factsVar: factsType}
+		webhookVariables(celgo.Variable(expr.Live, live.CelType()))...)
+	roots := map[string]*apiservercel.DeclType{expr.Self: self, expr.OldSelf: self, expr.Live: live, factsVar: factsType}
 	return &typeChecker{env: env, roots: roots}, err
 }
 
@@ -186,9 +188,9 @@ properties:
 
 // objectType returns the type of an object as the webhook receives it.
 func (c RuleChecker) objectType(resource string) (*apiservercel.DeclType, error) {
-	crd, ok := findCRD(v1alpha1.Group, resource, c.CRDs)
+	crd, ok := crdschema.Find(v1alpha1.Group, resource, c.CRDs)
 	if !ok || crd.Spec.Scope != apiextensionsv1.NamespaceScoped {
-		return nil, fmt.Errorf("%w: %s.%s", ErrNoCRD, resource, v1alpha1.Group)
+		return nil, fmt.Errorf("%w: %s.%s", crdschema.ErrNoCRD, resource, v1alpha1.Group)
 	}
 	version := *crd.Spec.Versions[0].DeepCopy()
 	var metadata apiextensionsv1.JSONSchemaProps
@@ -196,12 +198,12 @@ func (c RuleChecker) objectType(resource string) (*apiservercel.DeclType, error)
 		return nil, fmt.Errorf("read the schema of metadata: %w", err)
 	}
 	version.Schema.OpenAPIV3Schema.Properties["metadata"] = metadata
-	eachNode(version.Schema.OpenAPIV3Schema, "", func(_ string, node *apiextensionsv1.JSONSchemaProps) {
+	crdschema.EachNode(version.Schema.OpenAPIV3Schema, "", func(_ string, node *apiextensionsv1.JSONSchemaProps) {
 		if node.Type == "string" && node.Format != "" { // The webhook gets a time as a string.
 			node.Format, node.MaxLength = "", new(int64(assumedSize))
 		}
 	})
-	structural, err := structuralOf(version)
+	structural, err := crdschema.Structural(version)
 	if err != nil {
 		return nil, err
 	}

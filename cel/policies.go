@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // ErrNotForPolicy says that a rule asks for what no ValidatingAdmissionPolicy can
@@ -47,7 +49,7 @@ func Policies(c *Catalogue, controller string) ([]*admissionregistrationv1.Valid
 		}
 		for _, resource := range r.AppliesTo() {
 			// Every version of a CRD has the same rules.
-			gvr := ResolveResource(resource, schema.GroupVersion{Group: c.Group, Version: "*"})
+			gvr := resources.Resolve(resource, schema.GroupVersion{Group: c.Group, Version: "*"})
 			name := clause.policy(gvr.Resource)
 			if drafts[name] == nil {
 				drafts[name] = &draft{name: name, resource: gvr, limits: c.Match.For(resource)}

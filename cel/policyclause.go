@@ -9,6 +9,9 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // clause is one rule on its way into a policy.
@@ -43,12 +46,12 @@ func newClause(r *Rule) (clause, error) {
 	}
 	// A policy has the variables of several rules, and those of the nodes, which have no prefix.
 	prefix := strings.ReplaceAll(r.ID, "-", "_") + "__"
-	expression, errExpression := translate(prefixVariables(r.Expression, prefix), node)
-	message, errMessage := translate(prefixVariables(r.MessageExpression, prefix), node)
+	expression, errExpression := translate(expr.PrefixVariables(r.Expression, prefix), node)
+	message, errMessage := translate(expr.PrefixVariables(r.MessageExpression, prefix), node)
 	if err := errors.Join(errExpression, errMessage, r.policyProblem()); err != nil {
 		return clause{}, err
 	}
-	inExpression, inMessage := r.Mentions(oldSelfVar), mentions(r.usesOf(r.MessageExpression), oldSelfVar)
+	inExpression, inMessage := r.Mentions(expr.OldSelf), expr.Mentions(r.usesOf(r.MessageExpression), expr.OldSelf)
 	c := clause{
 		rule: r, node: node, expression: expression, message: message,
 		transition: r.In(LayerCRD) && inExpression, exempt: r.Binds == BindsAllButController,
@@ -56,7 +59,7 @@ func newClause(r *Rule) (clause, error) {
 		usesOld: r.In(LayerCRD) || inExpression || inMessage,
 	}
 	for _, v := range r.variablesOf(r.Expression, r.MessageExpression) {
-		translated, err := translate(prefixVariables(v.Expression, prefix), node)
+		translated, err := translate(expr.PrefixVariables(v.Expression, prefix), node)
 		if err != nil {
 			return clause{}, fmt.Errorf("variable %s: %w", v.Name, err)
 		}
@@ -77,7 +80,7 @@ func translate(expression string, node nodeNames) (string, error) {
 	if strings.TrimSpace(expression) == "" {
 		return "", nil
 	}
-	return rename(strings.TrimSpace(expression), node.self(), node.oldSelf())
+	return expr.Rename(strings.TrimSpace(expression), node.self(), node.oldSelf())
 }
 
 // policyProblem says what keeps the rule out of any policy. Its expressions can
@@ -87,8 +90,8 @@ func (r *Rule) policyProblem() error {
 		return fmt.Errorf("subresource scale: %w", ErrNotForPolicy)
 	}
 	for _, expression := range []string{r.Expression, r.MessageExpression} {
-		for _, name := range []string{liveVar, factsVar, nowVar, reservationsVar} {
-			if mentionsFree(r.usesOf(expression), name) {
+		for _, name := range []string{expr.Live, factsVar, nowVar, reservationsVar} {
+			if expr.MentionsFree(r.usesOf(expression), name) {
 				return fmt.Errorf("variable %s: %w", name, ErrNotForPolicy)
 			}
 		}
@@ -192,9 +195,9 @@ type nodeNames struct {
 }
 
 func nodeOf(path string) (nodeNames, error) {
-	node := nodeNames{path: steps(path)}
+	node := nodeNames{path: crdschema.Steps(path)}
 	for _, step := range node.path {
-		if !identForm.MatchString(step) {
+		if !expr.IsIdentifier(step) {
 			return node, fmt.Errorf("path %q: %q is not a CEL identifier, which a policy variable requires", path, step)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	celgo "github.com/google/cel-go/cel"
+
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // Shared is the file that a folder's policy.yaml names under shared. A rule that reads one of its variables gets all of them
@@ -38,7 +40,7 @@ func loadShared(fsys fs.FS, file string) (*Shared, error) {
 		}
 		return variables, nil
 	})
-	return s, DecodeStrict(file, data, s)
+	return s, yamlfile.DecodeStrict(file, data, s)
 }
 
 // addTo leaves a rule alone that reads no shared variable, because the live reads would bind it to the webhook.
@@ -48,7 +50,7 @@ func (s *Shared) addTo(r *Rule) error {
 		return nil
 	}
 	if len(r.Live) > 0 || r.Path != "" {
-		return &SourceError{File: r.File, Problem: "a rule that reads the variables of " + s.File + " cannot set live or path"}
+		return &yamlfile.SourceError{File: r.File, Problem: "a rule that reads the variables of " + s.File + " cannot set live or path"}
 	}
 	r.Shared, r.Variables, r.Live = s, merged.Variables, maps.Clone(s.Live)
 	return nil

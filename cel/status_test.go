@@ -12,6 +12,8 @@ import (
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/types"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // writtenByKubernetes are the built-in resources whose status rules may read without protecting it. No role for users
@@ -98,7 +100,7 @@ func refusesChangeOf(t *testing.T, r *Rule, part statusPart) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	isAllowed, _, err := program.Eval(map[string]any{selfVar: object("True"), oldSelfVar: object("False")})
+	isAllowed, _, err := program.Eval(map[string]any{expr.Self: object("True"), expr.OldSelf: object("False")})
 	if err != nil {
 		t.Fatalf("%s: %v", r.ID, err)
 	}
@@ -109,16 +111,16 @@ func refusesChangeOf(t *testing.T, r *Rule, part statusPart) bool {
 func statusReadBy(t *testing.T, r *Rule) map[statusPart]bool {
 	tracer := statusTracer{t, r.ID, map[statusPart]bool{}}
 	// The names live and variables stand for themselves, so that a selection such as live.etcd gives another name.
-	scope := map[string][]string{liveVar: {liveVar}, variablesVar: {variablesVar}}
+	scope := map[string][]string{expr.Live: {expr.Live}, expr.Variables: {expr.Variables}}
 	for _, resource := range r.AppliesTo() {
-		scope[selfVar] = append(scope[selfVar], strings.TrimSuffix(resource+"."+r.Path, "."))
+		scope[expr.Self] = append(scope[expr.Self], strings.TrimSuffix(resource+"."+r.Path, "."))
 	}
-	scope[oldSelfVar] = scope[selfVar]
+	scope[expr.OldSelf] = scope[expr.Self]
 	for name, read := range r.Live {
-		scope[liveVar+"."+name] = []string{read.Resource}
+		scope[expr.Live+"."+name] = []string{read.Resource}
 	}
 	trace := func(expression string) []string {
-		parsed, err := parse(expression)
+		parsed, err := expr.Parse(expression)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -214,7 +216,7 @@ func (s statusTracer) selectField(operand ast.Expr, field string, scope map[stri
 		s.t.Errorf("%s reads the status of something that this test cannot trace", s.rule)
 	}
 	for _, parent := range parents {
-		if parent == liveVar || parent == variablesVar {
+		if parent == expr.Live || parent == expr.Variables {
 			return scope[parent+"."+field]
 		}
 		if key, path, isEntry := strings.Cut(parent, "="); isEntry {

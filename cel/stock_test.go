@@ -16,6 +16,9 @@ import (
 	"k8s.io/apiserver/pkg/cel/common"
 	"k8s.io/apiserver/pkg/warning"
 	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 func readCRD(t testing.TB, file string) *apiextensionsv1.CustomResourceDefinition {
@@ -34,7 +37,7 @@ func readCRD(t testing.TB, file string) *apiextensionsv1.CustomResourceDefinitio
 func objectOf(t testing.TB, text string) map[string]any {
 	t.Helper()
 	var out map[string]any
-	if err := DecodeStrict("object", []byte(text), &out); err != nil {
+	if err := yamlfile.DecodeStrict("object", []byte(text), &out); err != nil {
 		t.Fatal(err)
 	}
 	return out
@@ -71,7 +74,7 @@ type stock struct {
 
 func newStock(t testing.TB, crd *apiextensionsv1.CustomResourceDefinition) stock {
 	t.Helper()
-	s, err := structuralOf(crd.Spec.Versions[0])
+	s, err := crdschema.Structural(crd.Spec.Versions[0])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,10 @@
 package cel
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/quorate/quorate/cel/internal/expr"
+)
 
 func TestRename(t *testing.T) {
 	for _, c := range []struct{ name, expression, want string }{
@@ -30,7 +34,7 @@ func TestRename(t *testing.T) {
 		{"sortBy", "self.l.sortBy(x, x.self)[0] == self.l[0]", "NEW.l.sortBy(x, x.self)[0] == NEW.l[0]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := rename(c.expression, "NEW", "OLD")
+			got, err := expr.Rename(c.expression, "NEW", "OLD")
 			if err != nil || got != c.want {
 				t.Errorf("got  %s (%v)\nwant %s", got, err, c.want)
 			}
@@ -48,12 +52,12 @@ func TestRenameRefusesWhatWouldChangeTheMeaning(t *testing.T) {
 			"translate expression: write oldSelf at character 12 without its leading dot"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := rename(c.expression, "object", "variables.oldSpec")
+			got, err := expr.Rename(c.expression, "object", "variables.oldSpec")
 			wantText(t, errorText(err), c.want)
 			wantText(t, got, "")
 		})
 	}
-	if _, err := rename("self.", "object", "oldObject"); err == nil {
+	if _, err := expr.Rename("self.", "object", "oldObject"); err == nil {
 		t.Error("an expression that cannot be parsed was translated")
 	}
 }
@@ -67,12 +71,12 @@ func TestMentions(t *testing.T) {
 		{"self.l.all(oldSelf, oldSelf > 1)", true, false},
 		{"self.oldSelf == 'oldSelf' // oldSelf", false, false},
 	} {
-		all, err := uses(c.expression)
+		all, err := expr.Uses(c.expression)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if mentions(all, oldSelfVar) != c.any || mentionsFree(all, oldSelfVar) != c.free {
-			t.Errorf("%s: mentioned %v, free %v", c.expression, mentions(all, oldSelfVar), mentionsFree(all, oldSelfVar))
+		if expr.Mentions(all, expr.OldSelf) != c.any || expr.MentionsFree(all, expr.OldSelf) != c.free {
+			t.Errorf("%s: mentioned %v, free %v", c.expression, expr.Mentions(all, expr.OldSelf), expr.MentionsFree(all, expr.OldSelf))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // OwnRule converts an AdmissionRule to a rule of the webhook, and fills in the defaults. The
@@ -27,7 +28,7 @@ func OwnRule(a *v1alpha1.AdmissionRule) *Rule {
 	for _, operation := range spec.Operations {
 		r.Operations = append(r.Operations, Operation(operation))
 	}
-	if len(r.Operations) == 0 && r.Mentions(oldSelfVar) {
+	if len(r.Operations) == 0 && r.Mentions(expr.OldSelf) {
 		r.Operations = []Operation{Update}
 	}
 	if r.Resource == v1alpha1.ResourceEtcds && slices.Contains(r.RunsOn(), Update) {

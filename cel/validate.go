@@ -9,16 +9,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/cel/resources"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // maxMessage is what the CRD API accepts as a rule's message, in bytes.
 const maxMessage = 2048
 
 var (
-	idForm    = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
-	pathForm  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]*(\.[A-Za-z_][A-Za-z0-9_-]*)*$`)
-	identForm = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	idForm   = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
+	pathForm = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]*(\.[A-Za-z_][A-Za-z0-9_-]*)*$`)
 )
 
 // Validate checks what can be told from the rule files alone: names, texts, and
@@ -29,10 +30,10 @@ func (c *Catalogue) Validate() error {
 	seen := map[string]*Rule{}
 	for _, r := range c.Rules {
 		for _, problem := range r.problems() {
-			problems = append(problems, &SourceError{File: r.File, Problem: problem})
+			problems = append(problems, &yamlfile.SourceError{File: r.File, Problem: problem})
 		}
 		if first, ok := seen[r.ID]; ok {
-			problems = append(problems, &SourceError{File: r.File,
+			problems = append(problems, &yamlfile.SourceError{File: r.File,
 				Problem: fmt.Sprintf("id %q is already used by %s", r.ID, first.File)})
 			continue
 		}
@@ -55,7 +56,7 @@ func (c *Catalogue) liveProblems() []error {
 				if !ok {
 					first[key] = r
 				} else if other.Live[name] != r.Live[name] {
-					problems = append(problems, &SourceError{File: r.File,
+					problems = append(problems, &yamlfile.SourceError{File: r.File,
 						Problem: fmt.Sprintf("live.%s is defined differently in %s", name, other.File)})
 				}
 			}
@@ -79,7 +80,7 @@ func (c *checks) want(ok bool, format string, args ...any) {
 
 func (c *checks) wantResource(field, name string) {
 	if strings.Contains(name, "/") {
-		c.want(isBuiltIn(name), "%s %q: must be a built-in resource, such as v1/pods or apps/v1/statefulsets", field, name)
+		c.want(resources.IsBuiltIn(name), "%s %q: must be a built-in resource, such as v1/pods or apps/v1/statefulsets", field, name)
 		return
 	}
 	c.want(idForm.MatchString(name), "%s %q: must be a lowercase plural resource name", field, name)
@@ -95,7 +96,7 @@ func (r *Rule) nameProblems() []string {
 		c.wantResource("resource", r.Resource)
 	} else {
 		areCustom := !slices.ContainsFunc(r.Resources, func(name string) bool { return !idForm.MatchString(name) })
-		areBuiltIn := !slices.ContainsFunc(r.Resources, func(name string) bool { return !isBuiltIn(name) })
+		areBuiltIn := !slices.ContainsFunc(r.Resources, func(name string) bool { return !resources.IsBuiltIn(name) })
 		c.want(r.Resource == "" || r.Resource == r.Resources[0] && !areBuiltIn, "resources: cannot be set together with resource")
 		c.want(known(r.Resources, r.Resources...) && (areBuiltIn || areCustom),
 			"resources %q: must be built-in resources, such as v1/pods, or only custom resources, without duplicates", r.Resources)
@@ -148,7 +149,7 @@ func (r *Rule) layerProblems() []string {
 	c.want(r.Action != ActionWarn || slices.Equal(r.Layers, []Layer{LayerWebhook}),
 		"action: only the webhook can return warnings, so it must be the only layer")
 	if r.In(LayerCRD) {
-		c.want(!isBuiltIn(r.AppliesTo()[0]), "layers: a built-in resource has no CRD")
+		c.want(!resources.IsBuiltIn(r.AppliesTo()[0]), "layers: a built-in resource has no CRD")
 		c.want(r.Binds != BindsAllButController, "binds: must be everyone, because the crd layer cannot exempt the controller")
 		c.want(len(r.Subresources) == 0, "subresources: cannot be set for a rule in the crd layer")
 		c.want(slices.Contains(r.RunsOn(), Update) && !slices.Contains(r.RunsOn(), Delete),
@@ -166,9 +167,9 @@ func (r *Rule) scopeProblems() []string {
 	c.want(known(r.Subresources, Subresources()...),
 		"subresources %q: must be \"\", status, scale or resize, without duplicates", r.Subresources)
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
-		c.want(identForm.MatchString(name), "live.%s: must be a CEL identifier", name)
+		c.want(expr.IsIdentifier(name), "live.%s: must be a CEL identifier", name)
 		c.wantResource("live."+name+".resource", r.Live[name].Resource)
-		c.want(!builtIns()[r.Live[name].Resource].ClusterScoped, "live.%s.resource: must be a namespaced resource", name)
+		c.want(!resources.BuiltIns()[r.Live[name].Resource].ClusterScoped, "live.%s.resource: must be a namespaced resource", name)
 		c.want(r.Live[name].Name == "" || r.Live[name].Selector == "", "live.%s: name and selector cannot both be set", name)
 	}
 	return c

@@ -10,6 +10,8 @@ import (
 	"k8s.io/apiserver/pkg/admission/plugin/policy/validating"
 	"k8s.io/apiserver/pkg/admission/plugin/webhook/matchconditions"
 	"k8s.io/apiserver/pkg/cel/environment"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
 // compilePolicy puts a policy together from the API server's parts, since its own
@@ -80,7 +82,7 @@ func (x policyExpressions) check(compiler *admissioncel.CompositedCompiler, mode
 	}
 	for i, v := range x.policy.Spec.Validations {
 		rule := fmt.Sprintf("validations[%d]", i)
-		if id := idIn(strings.TrimSpace(v.Message)); id != "" {
+		if id := crdschema.IDIn(strings.TrimSpace(v.Message)); id != "" {
 			rule = "rule " + id
 		}
 		problems = append(problems, compileProblem(rule, compiler.CompileCELExpression(x.validations[i], x.withAuthorizer, mode))...)

@@ -16,6 +16,9 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/cel/environment"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // vapLayer is the API server's own evaluation of ValidatingAdmissionPolicies.
@@ -73,7 +76,7 @@ func (l *vapLayer) attributes(r *Request) (*admission.VersionedAttributes, error
 	options, object, old := object(r.Options), object(r.Object), object(r.OldObject)
 	kind := kindOfEither(object, old)
 	attributes := admission.NewAttributesRecord(object, old, kind, r.Namespace, r.Name,
-		ResolveResource(r.Resource, schema.GroupVersion{Group: l.group, Version: kind.Version}),
+		resources.Resolve(r.Resource, schema.GroupVersion{Group: l.group, Version: kind.Version}),
 		r.Subresource, admission.Operation(r.Operation), options, r.DryRun, userInfo(r.User))
 	versioned, err := admission.NewVersionedAttributes(attributes, kind, nil)
 	if err != nil {
@@ -139,7 +142,7 @@ func couldNotRun(p *admissionregistrationv1.ValidatingAdmissionPolicy, decisions
 }
 
 func (l *vapLayer) finding(v admissionregistrationv1.Validation, decision validating.PolicyDecision) Finding {
-	id := idIn(strings.TrimSpace(v.Message))
+	id := crdschema.IDIn(strings.TrimSpace(v.Message))
 	if decision.Evaluation == validating.EvalError {
 		text := strings.TrimPrefix(decision.Message, fmt.Sprintf("expression '%s' resulted in error: ", v.Expression))
 		return Finding{Rule: id, Outcome: RuleError, Message: text, Field: l.field(id, false)}

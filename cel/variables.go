@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,8 @@ import (
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
 	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // Variable is a named expression of a rule. The rule's expression, its message expression and
@@ -25,55 +26,8 @@ type Variable struct {
 	Expression string `json:"expression"`
 }
 
-const variablesVar = "variables"
-
 // Reference returns the name by which expressions read the variable.
-func (v Variable) Reference() string { return variablesVar + "." + v.Name }
-
-// reference is one occurrence of variables.NAME in an expression. Its offsets count code points.
-type reference struct {
-	// name is empty if the word variables is used in another way.
-	name              string
-	start, nameOffset int
-}
-
-var (
-	selectedName = regexp.MustCompile(`^(\s*\.\s*)(\w+)(\s*\))?`)
-	presenceTest = regexp.MustCompile(`\bhas\s*\(\s*$`)
-)
-
-// references lists the variables that an expression reads, in reading order.
-func references(expression string) (all []reference) {
-	if !strings.Contains(expression, variablesVar) {
-		return nil
-	}
-	idents, _ := uses(expression) // Compiling the expression reports a syntax error.
-	source := []rune(expression)
-	for _, u := range idents {
-		if strings.TrimPrefix(u.name, ".") != variablesVar || !u.free() {
-			continue
-		}
-		found, end := reference{start: u.offset}, u.offset+len(variablesVar)
-		match := selectedName.FindStringSubmatch(string(source[end:]))
-		isPresenceTest := match != nil && match[3] != "" && presenceTest.MatchString(string(source[:u.offset]))
-		if match != nil && u.name == variablesVar && !isPresenceTest {
-			found.name, found.nameOffset = match[2], end+len(match[1])
-		}
-		all = append(all, found)
-	}
-	return all
-}
-
-// prefixVariables puts a prefix before the name of each variable that an expression reads.
-func prefixVariables(expression, prefix string) string {
-	source := []rune(expression)
-	for _, found := range slices.Backward(references(expression)) {
-		if found.name != "" {
-			source = slices.Insert(source, found.nameOffset, []rune(prefix)...)
-		}
-	}
-	return string(source)
-}
+func (v Variable) Reference() string { return expr.Variables + "." + v.Name }
 
 // variablesOf returns the variables that the expressions read, also through other variables, in the rule's order.
 func (r *Rule) variablesOf(expressions ...string) (used []Variable) {
@@ -82,8 +36,8 @@ func (r *Rule) variablesOf(expressions ...string) (used []Variable) {
 	}
 	isRead := map[string]bool{}
 	mark := func(expression string) {
-		for _, found := range references(expression) {
-			isRead[found.name] = true
+		for _, found := range expr.References(expression) {
+			isRead[found.Name] = true
 		}
 	}
 	for _, expression := range expressions {
@@ -116,9 +70,9 @@ func (r *Rule) DecidingVariables() []Variable { return r.variablesOf(r.Expressio
 func (r *Rule) DecidingExpressions() []string { return r.withVariables(r.Expression) }
 
 // usesOf lists the identifiers of an expression and of the variables that it reads.
-func (r *Rule) usesOf(expression string) (all []use) {
+func (r *Rule) usesOf(expression string) (all []expr.Use) {
 	for _, text := range r.withVariables(expression) {
-		idents, _ := uses(text) // Compiling the rule reports a syntax error.
+		idents, _ := expr.Uses(text) // Compiling the rule reports a syntax error.
 		all = append(all, idents...)
 	}
 	return all
@@ -127,7 +81,7 @@ func (r *Rule) usesOf(expression string) (all []use) {
 // variableProblem says what is wrong with the name of the variable at an index, or is empty.
 func (r *Rule) variableProblem(i int) string {
 	switch name := r.Variables[i].Name; {
-	case !identForm.MatchString(name) || len(references(variablesVar+"."+name)) == 0: // A keyword such as "in" does not parse.
+	case !expr.IsIdentifier(name) || len(expr.References(expr.Variables+"."+name)) == 0: // A keyword such as "in" does not parse.
 		return fmt.Sprintf("%q must be a CEL identifier, such as healthyVoters", name)
 	case slices.ContainsFunc(r.Variables[:i], func(v Variable) bool { return v.Name == name }):
 		return fmt.Sprintf("an earlier variable is also called %s", name)
@@ -138,14 +92,14 @@ func (r *Rule) variableProblem(i int) string {
 // undefinedVariable returns the first reference to a variable that is not one of those defined, with
 // its position. CEL itself would report only that the word variables is undeclared.
 func undefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok bool) {
-	for _, found := range references(expression) {
-		if slices.ContainsFunc(defined, func(v Variable) bool { return v.Name == found.name }) {
+	for _, found := range expr.References(expression) {
+		if slices.ContainsFunc(defined, func(v Variable) bool { return v.Name == found.Name }) {
 			continue
 		}
-		lines := strings.Split(string([]rune(expression)[:found.start]), "\n")
+		lines := strings.Split(string([]rune(expression)[:found.Start]), "\n")
 		problem := RuleProblem{Line: len(lines), Column: len([]rune(lines[len(lines)-1])) + 1}
-		problem.Message = fmt.Sprintf("variables.%s is not defined; a variable must be listed before those that read it", found.name)
-		if found.name == "" {
+		problem.Message = fmt.Sprintf("variables.%s is not defined; a variable must be listed before those that read it", found.Name)
+		if found.Name == "" {
 			problem.Message = "a variable must be read as variables.NAME, without a leading dot; it is always set, so has() cannot test it"
 		}
 		return problem, true
@@ -209,7 +163,7 @@ func (r *Rule) variablesProblem() error {
 	if len(r.Variables) == 0 {
 		return nil
 	}
-	if mentionsFree(r.usesOf(r.MessageExpression), admissioncel.AuthorizerVarName) {
+	if expr.MentionsFree(r.usesOf(r.MessageExpression), admissioncel.AuthorizerVarName) {
 		return fmt.Errorf("a message that reads the authorizer, also through a variable: %w", ErrNotForPolicy)
 	}
 	g, err := compileGateRule(r)
@@ -249,11 +203,11 @@ func (a *variableActivation) ResolveName(name string) (any, bool) {
 
 func (a *variableActivation) evaluate(v *gateVariable) ref.Val {
 	if *a.budget == 0 {
-		return types.WrapErr(errors.New(outOfBudget))
+		return types.WrapErr(errors.New(expr.OutOfBudget))
 	}
-	value, cost, err := evaluate(a.ctx, v.program, a)
+	value, cost, err := expr.Evaluate(a.ctx, v.program, a)
 	if !spend(a.budget, cost) {
-		err = errors.New(outOfBudget)
+		err = errors.New(expr.OutOfBudget)
 	}
 	if err != nil {
 		return types.WrapErr(fmt.Errorf("%s: %w", v.reference, err))

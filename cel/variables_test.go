@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // withVariables returns a rule on the spec of widgets. Each variable is written as "name: expression".
@@ -55,7 +57,7 @@ func TestVariablesCountOnceInTheCost(t *testing.T) {
 		return widgetEngine(t, withVariables("r", strings.Join(terms, " && "), variables...)).Judge(t.Context(), request)
 	}
 	wantFindings(t, "one variable twelve times", judge(same), nil)
-	wantFindings(t, "twelve variables", judge(each), failed(EngineRule, outOfBudget, "spec"))
+	wantFindings(t, "twelve variables", judge(each), failed(EngineRule, expr.OutOfBudget, "spec"))
 }
 
 func TestInvalidVariables(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // Warnings returns the likely mistakes of a rule that Check accepts, such as the read of an optional
@@ -54,7 +55,7 @@ func (r *Rule) unguardedReads(resource string, schemaOf func(resource string) *s
 	}
 	left := stepsPerRule
 	for _, operation := range r.RunsOn() {
-		if operation == Create && r.In(LayerCRD) && r.Mentions(oldSelfVar) {
+		if operation == Create && r.In(LayerCRD) && r.Mentions(expr.OldSelf) {
 			continue
 		}
 		survey := &scenario{probe: p, operation: operation, isSurvey: true, steps: stepsPerField}

@@ -10,6 +10,8 @@ import (
 	"github.com/google/cel-go/common/overloads"
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/parser"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // unguarded describes a read, and its form with optional selections from an index on. Without a fallback, it advises a guard.
@@ -115,7 +117,7 @@ func (s *scenario) acceptsAnyValue(e ast.Expr) bool {
 		parent, _ = node.Parent()
 	}
 	if parent == nil {
-		return !strings.HasPrefix(s.field, variablesVar) // A variable can have any use.
+		return !strings.HasPrefix(s.field, expr.Variables) // A variable can have any use.
 	}
 	switch call := parent.AsCall(); {
 	case parent.Kind() == ast.ComprehensionKind:

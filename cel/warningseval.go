@@ -12,6 +12,8 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/common/types/traits"
+
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // symbol is what a scenario knows of a value.
@@ -33,7 +35,7 @@ type symbol struct {
 }
 
 func constant(v ref.Val) symbol {
-	return symbol{name: valueText(v), constant: v, isAbsent: v == types.NullValue}
+	return symbol{name: expr.ValueText(v), constant: v, isAbsent: v == types.NullValue}
 }
 
 func boolean(is bool) symbol { return symbol{name: strconv.FormatBool(is), constant: types.Bool(is)} }
@@ -332,7 +334,7 @@ func fold(function string, isMember bool, args []symbol) ref.Val {
 			return types.OptionalNone
 		}
 	case types.Bool, types.Int, types.Double, types.String:
-		if len(valueText(result)) <= assumedSize {
+		if len(expr.ValueText(result)) <= assumedSize {
 			return result
 		}
 	}

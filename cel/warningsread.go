@@ -14,6 +14,9 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
 	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 type schemaNode = apiextensionsv1.JSONSchemaProps
@@ -39,7 +42,7 @@ func schemaOnce(text string) func() *schemaNode {
 
 // storedSchema returns the schema of a resource's objects with their metadata, or nil.
 func storedSchema(group, resource string, crds []*apiextensionsv1.CustomResourceDefinition) *schemaNode {
-	crd, ok := findCRD(group, resource, crds)
+	crd, ok := crdschema.Find(group, resource, crds)
 	if !ok {
 		return nil
 	}
@@ -76,12 +79,12 @@ func newProbe(r *Rule, resource string, schemaOf func(resource string) *schemaNo
 	if p.self == nil {
 		return nil
 	}
-	for _, name := range steps(r.Path) {
+	for _, name := range crdschema.Steps(r.Path) {
 		p.self = new(p.self.Properties[name])
 	}
 	for field, text := range r.expressions() {
 		if text != "" {
-			p.parsed[field], _ = parse(text) // Compiling the rule reports a syntax error.
+			p.parsed[field], _ = expr.Parse(text) // Compiling the rule reports a syntax error.
 			p.callsValue = p.callsValue || strings.Contains(text, "value(")
 		}
 	}
@@ -95,9 +98,9 @@ func newProbe(r *Rule, resource string, schemaOf func(resource string) *schemaNo
 
 func (s *scenario) root(name string) symbol {
 	switch name {
-	case selfVar:
+	case expr.Self:
 		return symbol{name: name, schema: s.self, isAbsent: s.operation == Delete}
-	case oldSelfVar:
+	case expr.OldSelf:
 		return symbol{name: name, schema: s.self, isAbsent: s.operation == Create}
 	case admissioncel.RequestVarName:
 		return symbol{name: name, schema: requestNode()}
@@ -113,9 +116,9 @@ func (s *scenario) child(parent, key symbol, isRead bool) symbol {
 		v.name = parent.name + "[" + key.name + "]"
 	}
 	switch {
-	case parent.name == variablesVar:
+	case parent.name == expr.Variables:
 		return s.valueOf(variableField(slices.IndexFunc(s.rule.Variables, func(v Variable) bool { return v.Name == string(name) })))
-	case parent.name == liveVar:
+	case parent.name == expr.Live:
 		read := s.rule.Live[string(name)]
 		v.schema, v.mayBeAbsent, v.failures = s.live[string(name)], read.Name != "", s.valueOf(read.field(string(name))).failures
 	case v.name == "request.operation":
@@ -185,7 +188,7 @@ func (s *scenario) read(whole, root ast.Expr, path []selection, bound bindings) 
 		}
 		parent, isSafe := v, v.isOptional || step.isOptional || step.isTest
 		v = s.child(parent, key, !isSafe)
-		if parent.name == variablesVar || parent.name == liveVar { // These are always set, if only to null.
+		if parent.name == expr.Variables || parent.name == expr.Live { // These are always set, if only to null.
 			v.isOptional = v.isOptional || step.isOptional
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/google/cel-go/common/overloads"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // zonedFunctions take a time zone as their argument.
@@ -66,7 +67,7 @@ func (r *Rule) zoneWarnings() []RuleProblem {
 func (r *Rule) findZones(isWrong func(zone zoneLiteral) bool, format string) (problems []RuleProblem) {
 	variables := map[string][]zoneLiteral{}
 	check := func(field, expression string) (root ast.Expr) {
-		parsed, err := parse(expression)
+		parsed, err := expr.Parse(expression)
 		if err != nil {
 			return nil // Compiling the rule reports a syntax error.
 		}
@@ -116,7 +117,7 @@ func literalsOf(e ast.Expr, variables map[string][]zoneLiteral) (all []zoneLiter
 		if text, ok := e.AsLiteral().Value().(string); ok {
 			return []zoneLiteral{{text: text, id: e.ID()}}
 		}
-	case e.Kind() == ast.SelectKind && e.AsSelect().Operand().AsIdent() == variablesVar:
+	case e.Kind() == ast.SelectKind && e.AsSelect().Operand().AsIdent() == expr.Variables:
 		for _, l := range variables[e.AsSelect().FieldName()] {
 			all = append(all, zoneLiteral{l.text, e.ID(), l.mayBeMarker})
 		}

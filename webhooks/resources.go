@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // ErrUnusableCRD marks a definition that the gate cannot work with.
@@ -50,12 +51,12 @@ func ResourcesOf(crds []*apiextensionsv1.CustomResourceDefinition) (Resources, e
 
 // WithBuiltIns returns a copy that also has the built-in resources that the catalogue's rules judge.
 func (known Resources) WithBuiltIns(c *cel.Catalogue) Resources {
-	all, builtIns := Resources{}, cel.BuiltIns()
+	all, builtIns := Resources{}, resources.BuiltIns()
 	maps.Copy(all, known)
 	for _, r := range c.Rules {
 		for _, name := range r.AppliesTo() {
 			if b, ok := builtIns[name]; ok {
-				all[cel.ResolveResource(name, schema.GroupVersion{}).GroupResource()] = resource{
+				all[resources.Resolve(name, schema.GroupVersion{}).GroupResource()] = resource{
 					kind: b.Kind, scale: b.HasScale, replicas: []string{"spec", "replicas"}, builtIn: name, isClusterScoped: b.ClusterScoped,
 				}
 			}

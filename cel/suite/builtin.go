@@ -16,13 +16,14 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // builtInKinds returns the built-in kinds by resource. They get no defaults, because only the API
 // server has that code.
 func builtInKinds() map[string]*kind {
 	kinds := map[string]*kind{}
-	for resource, b := range cel.BuiltIns() {
+	for resource, b := range resources.BuiltIns() {
 		k := &kind{
 			apiVersion: b.Kind.GroupVersion().String(), name: b.Kind.Kind, resource: b.Kind.GroupVersion().WithResource(path.Base(resource)),
 			namespaced: !b.ClusterScoped, hasStatus: true, builtIn: &b,
@@ -40,7 +41,7 @@ var knownBuiltIns = sync.OnceValue(func() []*kind {
 	crd := apiextensionsv1.SchemeGroupVersion.WithKind(crdKind)
 	all := append(slices.Collect(maps.Values(builtInKinds())), &kind{
 		apiVersion: crd.GroupVersion().String(), name: crdKind, resource: crd.GroupVersion().WithResource("customresourcedefinitions"),
-		hasStatus: true, builtIn: &cel.BuiltIn{Kind: crd, ClusterScoped: true},
+		hasStatus: true, builtIn: &resources.BuiltIn{Kind: crd, ClusterScoped: true},
 	})
 	for _, k := range all {
 		k.served = !k.isRemoved()
@@ -95,7 +96,7 @@ func (k *kind) nameValidator() apivalidation.ValidateNameFunc {
 
 // needsCRDs reports whether a rule judges or reads a custom resource.
 func needsCRDs(c *cel.Catalogue) bool {
-	builtIns := cel.BuiltIns()
+	builtIns := resources.BuiltIns()
 	for _, r := range c.Rules {
 		resources := []string{r.AppliesTo()[0]}
 		for _, read := range r.Live {

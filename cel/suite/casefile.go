@@ -11,7 +11,7 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // DefaultUser makes the requests of cases that name no user.
@@ -88,11 +88,11 @@ func ReadFile(fsys fs.FS, name string) (*File, error) {
 
 func parseFile(fsys fs.FS, name string, data []byte) (*File, error) {
 	var form fileForm
-	if err := cel.DecodeStrict(name, data, &form); err != nil {
+	if err := yamlfile.DecodeStrict(name, data, &form); err != nil {
 		return nil, err
 	}
 	var loose looseFile
-	if err := cel.DecodeStrict(name, data, &loose); err != nil {
+	if err := yamlfile.DecodeStrict(name, data, &loose); err != nil {
 		return nil, err
 	}
 	root := yamlfile.First(data)

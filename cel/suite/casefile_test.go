@@ -9,6 +9,7 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 func TestCaseFileProblems(t *testing.T) {
@@ -48,7 +49,7 @@ func TestCaseFileProblems(t *testing.T) {
 			if err == nil || err.Error() != test.want {
 				t.Fatalf("got\n%v\nwant\n%s", err, test.want)
 			}
-			var source *cel.SourceError
+			var source *yamlfile.SourceError
 			if !errors.As(err, &source) {
 				t.Errorf("%T is no *cel.SourceError", err)
 			}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // helmSource is what helm template prints before each document.

@@ -9,8 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // ManifestFiles expands a file, a directory or DIR/... into files of manifests. It leaves out hidden
@@ -90,9 +89,9 @@ func (c *checker) readInputs(inputs []Input) (all []manifest) {
 		found := flattenLists(in.Name, documents)
 		switch {
 		case problem != nil:
-			c.problems(in.Name, (*cel.SourceError)(problem))
+			c.problems(in.Name, (*yamlfile.SourceError)(problem))
 		case len(documents) == 0: // That is all that a pipe shows of a command that has failed.
-			c.problems(in.Name, &cel.SourceError{File: in.Name, Problem: "the file has no manifest"})
+			c.problems(in.Name, &yamlfile.SourceError{File: in.Name, Problem: "the file has no manifest"})
 		case len(found) == 0:
 			c.warn(source{file: in.Name}.position(documents[0]), "the list has no manifest")
 		}

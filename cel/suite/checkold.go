@@ -19,7 +19,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // objectKey identifies an object in all versions of its kind.
@@ -69,7 +69,7 @@ func (c *checker) readOld() objectSet {
 	for _, in := range c.Old {
 		documents, problem := yamlfile.Documents(in.Name, in.Data)
 		if problem != nil {
-			c.problems(in.Name, (*cel.SourceError)(problem))
+			c.problems(in.Name, (*yamlfile.SourceError)(problem))
 		}
 		isEmpty = isEmpty && problem == nil && !slices.ContainsFunc(documents, func(n *yaml.Node) bool { return !manifest{in.Name, n}.isKustomization() })
 		for _, m := range flattenLists(in.Name, documents) {
@@ -84,7 +84,7 @@ func (c *checker) readOld() objectSet {
 		}
 	}
 	if isEmpty {
-		c.problems(c.Old[0].Name, &cel.SourceError{File: c.Old[0].Name, Problem: "the file has no old manifest"})
+		c.problems(c.Old[0].Name, &yamlfile.SourceError{File: c.Old[0].Name, Problem: "the file has no old manifest"})
 	}
 	return existing
 }

@@ -12,8 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	kubeyaml "sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // ErrNoCRDs says that no file matches a folder's CRD globs.
@@ -61,7 +60,7 @@ func readCRDFile(fsys fs.FS, file string) (crds []*apiextensionsv1.CustomResourc
 		}
 		crd, problem := decodeCRD(file, m.node)
 		if problem != nil {
-			return nil, (*cel.SourceError)(problem)
+			return nil, (*yamlfile.SourceError)(problem)
 		}
 		crds = append(crds, crd)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // sample is the widgets folder, with some of its files replaced, added or, by an
@@ -97,7 +98,7 @@ func at(lines []string, i int) string {
 func decodeRule(t *testing.T, files fstest.MapFS) *cel.Rule {
 	t.Helper()
 	rule := &cel.Rule{}
-	if err := cel.DecodeStrict("r.yaml", files["r.yaml"].Data, rule); err != nil {
+	if err := yamlfile.DecodeStrict("r.yaml", files["r.yaml"].Data, rule); err != nil {
 		t.Fatal(err)
 	}
 	rule.File = "r.yaml"

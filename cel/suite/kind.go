@@ -20,6 +20,7 @@ import (
 	runtimeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // kind is what the suite knows of a resource: enough to treat its objects the way
@@ -34,7 +35,7 @@ type kind struct {
 	validator        validation.SchemaValidator
 	// builtIn is set for a kind that has a Go type in place of structural and validator. A kind
 	// whose CRD is not known has none of them.
-	builtIn *cel.BuiltIn
+	builtIn *resources.BuiltIn
 	// served is false for a version that a CRD has switched off, or that Kubernetes has removed.
 	served   bool
 	crd      *apiextensionsv1.CustomResourceDefinition

@@ -9,8 +9,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -95,7 +94,7 @@ func (l *library) crdOf(version schema.GroupVersion, name string) (*apiextension
 		if m.field("spec", "group").Value == version.Group && (m.field("spec", "names", "kind").Value == name || m.field("spec", "names", "plural").Value == name) {
 			crd, problem := decodeCRD(m.file, m.node)
 			if problem != nil {
-				return nil, (*cel.SourceError)(problem)
+				return nil, (*yamlfile.SourceError)(problem)
 			}
 			return onlyVersion(crd, version.Version), nil
 		}

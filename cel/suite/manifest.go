@@ -12,8 +12,7 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	kubeyaml "sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // manifest is one Kubernetes object in a file.
@@ -34,7 +33,7 @@ func readManifests(fsys fs.FS, file string) ([]manifest, error) {
 func parseManifests(file string, data []byte) ([]manifest, error) {
 	documents, problem := yamlfile.Documents(file, data)
 	if problem != nil {
-		return nil, (*cel.SourceError)(problem)
+		return nil, (*yamlfile.SourceError)(problem)
 	}
 	return flattenLists(file, documents), nil
 }
@@ -106,7 +105,7 @@ func (m manifest) errorf(path []string, format string, args ...any) error {
 // object decodes with kubectl's library, so that each value means what it does to kubectl.
 func (m manifest) object() (object map[string]any, _ error) {
 	if key := yamlfile.Twice(m.node); key != nil {
-		return nil, (*cel.SourceError)(yamlfile.At(m.file, key, "duplicate field %q; remove one", key.Value))
+		return nil, (*yamlfile.SourceError)(yamlfile.At(m.file, key, "duplicate field %q; remove one", key.Value))
 	}
 	text, err := yaml.Marshal(writable(m.node))
 	if err == nil {

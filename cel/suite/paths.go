@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // HostFS reads files of this machine by relative or absolute path, slashes

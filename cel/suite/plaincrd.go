@@ -11,7 +11,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // plainCRD is one version of a CRD. Its verdicts come from the API server's validator, and its
@@ -28,7 +28,7 @@ type plainCRD struct {
 func newPlainCRD(fsys fs.FS, folder *Folder, m manifest, file *File) (*plainCRD, error) {
 	whole, problem := decodeCRD(m.file, m.node)
 	if problem != nil {
-		return nil, (*cel.SourceError)(problem)
+		return nil, (*yamlfile.SourceError)(problem)
 	}
 	crd := onlyVersion(whole, file.Version)
 	if crd == nil {

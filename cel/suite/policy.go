@@ -6,7 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // Policy is a folder's policy.yaml.
@@ -60,7 +60,7 @@ func readPolicy(fsys fs.FS, dir string) (Policy, source, error) {
 		return policy, src, fmt.Errorf("read policy file: %w", err)
 	}
 	policy.CRDs = nil
-	if err := cel.DecodeStrict(name, data, &policy); err != nil {
+	if err := yamlfile.DecodeStrict(name, data, &policy); err != nil {
 		return policy, src, err
 	}
 	src.own = yamlfile.First(data)

@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // Options say what a run does besides judging the cases.

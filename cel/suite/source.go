@@ -11,8 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/yamlfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // source finds the place of a field in a case file: in the case itself, else in
@@ -41,7 +40,7 @@ func (s source) position(node *yaml.Node) Position {
 }
 
 func (s source) errorf(at Position, format string, args ...any) error {
-	return &cel.SourceError{File: at.File, Line: at.Line, Column: at.Column, Problem: fmt.Sprintf(format, args...)}
+	return &yamlfile.SourceError{File: at.File, Line: at.Line, Column: at.Column, Problem: fmt.Sprintf(format, args...)}
 }
 
 // descend follows the path as far as it goes. It gives the last key (or list
@@ -125,7 +124,7 @@ func locate(fsys fs.FS, at Position, problem string) Position {
 
 // positionOf gives an error's place, where it has one, and its text without it.
 func positionOf(err error, fallback Position) (Position, string) {
-	var source *cel.SourceError
+	var source *yamlfile.SourceError
 	if !errors.As(err, &source) {
 		return fallback, err.Error()
 	}

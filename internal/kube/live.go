@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
-	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/resources"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
@@ -60,7 +60,7 @@ func (l *Live) Get(ctx context.Context, resource, namespace, name string) (objec
 	}
 	ctx, release := held(ctx)
 	defer release()
-	got, err := dynamic.New(l.client).Resource(cel.ResolveResource(resource, l.version)).Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
+	got, err := dynamic.New(l.client).Resource(resources.Resolve(resource, l.version)).Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err) && !apierrors.IsUnexpectedServerError(err):
 		return nil, false, nil
@@ -124,7 +124,7 @@ type rawPage struct {
 }
 
 func (l *Live) page(ctx context.Context, resource, namespace string, options metav1.ListOptions) (*rawPage, error) {
-	of, root := cel.ResolveResource(resource, l.version), "/apis"
+	of, root := resources.Resolve(resource, l.version), "/apis"
 	if of.Group == "" {
 		root = "/api"
 	}
@@ -185,7 +185,7 @@ type Reader interface {
 // Read gives what a rule wants to know: the object, null where there is none, or
 // the namespace's list. A panic is an error: where reads run beside each other, it
 // would end the process, and with it the gate for everybody.
-func Read(ctx context.Context, from Reader, t cel.LiveTarget) (value any, err error) {
+func Read(ctx context.Context, from Reader, t resources.Target) (value any, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			value, err = nil, fmt.Errorf("the reader crashed: %v", p)

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/resources"
 )
 
 // scripted is a reader whose object's name says what becomes of a read.
@@ -35,16 +35,16 @@ func (scripted) List(_ context.Context, _, namespace string) ([]any, error) {
 
 func TestRead(t *testing.T) {
 	for _, tt := range []struct {
-		target cel.LiveTarget
+		target resources.Target
 		want   any
 		err    string
 	}{
-		{cel.LiveTarget{Namespace: "ns", Name: "c"}, map[string]any{"name": "c"}, ""},
-		{cel.LiveTarget{Namespace: "ns", Name: "gone"}, nil, ""},
-		{cel.LiveTarget{Namespace: "ns", Name: "away"}, nil, "away"},
-		{cel.LiveTarget{Namespace: "ns", Name: "crash"}, nil, "the reader crashed: planted"},
-		{cel.LiveTarget{Namespace: "ns"}, []any{"ns"}, ""},
-		{cel.LiveTarget{Namespace: "crash"}, nil, "the reader crashed: planted"},
+		{resources.Target{Namespace: "ns", Name: "c"}, map[string]any{"name": "c"}, ""},
+		{resources.Target{Namespace: "ns", Name: "gone"}, nil, ""},
+		{resources.Target{Namespace: "ns", Name: "away"}, nil, "away"},
+		{resources.Target{Namespace: "ns", Name: "crash"}, nil, "the reader crashed: planted"},
+		{resources.Target{Namespace: "ns"}, []any{"ns"}, ""},
+		{resources.Target{Namespace: "crash"}, nil, "the reader crashed: planted"},
 	} {
 		got, err := Read(t.Context(), scripted{}, tt.target)
 		if !reflect.DeepEqual(got, tt.want) || text(err) != tt.err {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/internal/kube"
@@ -266,7 +267,7 @@ func readObject(name string) (map[string]any, error) {
 		return nil, fmt.Errorf("read object: %w", err)
 	}
 	var object map[string]any
-	if err := cel.DecodeStrict(name, data, &object); err != nil {
+	if err := yamlfile.DecodeStrict(name, data, &object); err != nil {
 		return nil, err
 	}
 	return object, nil

@@ -1,24 +1,24 @@
-package cel
+package expr
 
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/google/cel-go/common/ast"
-	"k8s.io/apiserver/pkg/cel/environment"
 )
 
 // The variables of a rule that stand for the schema node it is anchored at.
 const (
-	selfVar    = "self"
-	oldSelfVar = "oldSelf"
-	liveVar    = "live"
+	Self    = "self"
+	OldSelf = "oldSelf"
+	Live    = "live"
 )
 
-// use is one occurrence of an identifier in an expression.
-type use struct {
+// Use is one occurrence of an identifier in an expression.
+type Use struct {
 	name string
 	// offset counts code points, as CEL's positions do.
 	offset int
@@ -26,10 +26,11 @@ type use struct {
 	scope []string
 }
 
-func (u use) free() bool { return !slices.Contains(u.scope, u.name) }
+func (u Use) free() bool { return !slices.Contains(u.scope, u.name) }
 
-func parse(expression string) (*ast.AST, error) {
-	env := environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion()).StoredExpressionsEnv()
+// Parse parses an expression with the API server's macros.
+func Parse(expression string) (*ast.AST, error) {
+	env := BaseEnvSet().StoredExpressionsEnv()
 	parsed, issues := env.Parse(expression)
 	if issues.Err() != nil {
 		return nil, fmt.Errorf("parse expression: %w", issues.Err())
@@ -37,23 +38,23 @@ func parse(expression string) (*ast.AST, error) {
 	return parsed.NativeRep(), nil
 }
 
-// uses lists the identifiers of an expression, in reading order. Fields, strings
+// Uses lists the identifiers of an expression, in reading order. Fields, strings
 // and comments are none, nor are names that macros bring along.
-func uses(expression string) ([]use, error) {
-	parsed, err := parse(expression)
+func Uses(expression string) ([]Use, error) {
+	parsed, err := Parse(expression)
 	if err != nil {
 		return nil, err
 	}
-	w := walker{info: parsed.SourceInfo(), found: map[int]use{}}
+	w := walker{info: parsed.SourceInfo(), found: map[int]Use{}}
 	w.visit(parsed.Expr(), nil)
-	return slices.SortedFunc(maps.Values(w.found), func(a, b use) int { return a.offset - b.offset }), nil
+	return slices.SortedFunc(maps.Values(w.found), func(a, b Use) int { return a.offset - b.offset }), nil
 }
 
 // walker collects identifiers by offset: some macros, such as optMap, repeat
 // what they are given.
 type walker struct {
 	info  *ast.SourceInfo
-	found map[int]use
+	found map[int]Use
 }
 
 func (w walker) visit(e ast.Expr, scope []string) {
@@ -101,25 +102,26 @@ func (w walker) comprehension(c ast.ComprehensionExpr, scope []string) {
 func (w walker) ident(e ast.Expr, scope []string) {
 	name := e.AsIdent()
 	if at, ok := w.info.GetOffsetRange(e.ID()); ok && !strings.HasPrefix(name, "@") {
-		w.found[int(at.Start)] = use{name: name, offset: int(at.Start), scope: scope}
+		w.found[int(at.Start)] = Use{name: name, offset: int(at.Start), scope: scope}
 	}
 }
 
-// mentions reports whether the identifier occurs, bound or not: the API server
+// Mentions reports whether the identifier occurs, bound or not: the API server
 // takes a rule that mentions oldSelf in any way for a transition rule.
-func mentions(all []use, name string) bool {
-	return slices.ContainsFunc(all, func(u use) bool { return u.name == name })
+func Mentions(all []Use, name string) bool {
+	return slices.ContainsFunc(all, func(u Use) bool { return u.name == name })
 }
 
-func mentionsFree(all []use, name string) bool {
-	return slices.ContainsFunc(all, func(u use) bool { return u.name == name && u.free() })
+// MentionsFree reports whether the identifier occurs where no macro binds it.
+func MentionsFree(all []Use, name string) bool {
+	return slices.ContainsFunc(all, func(u Use) bool { return u.name == name && u.free() })
 }
 
-// rename replaces the free identifiers self and oldSelf, for instance by
+// Rename replaces the free identifiers self and oldSelf, for instance by
 // variables.spec and variables.oldSpec. All else, comments and layout included,
 // stays as it is.
-func rename(expression, self, oldSelf string) (string, error) {
-	all, err := uses(expression)
+func Rename(expression, self, oldSelf string) (string, error) {
+	all, err := Uses(expression)
 	if err != nil {
 		return "", err
 	}
@@ -127,7 +129,7 @@ func rename(expression, self, oldSelf string) (string, error) {
 	var out strings.Builder
 	done := 0
 	for _, u := range all {
-		to := map[string]string{selfVar: self, oldSelfVar: oldSelf}[u.name]
+		to := map[string]string{Self: self, OldSelf: oldSelf}[u.name]
 		if err := u.renamable(to); err != nil {
 			return "", err
 		}
@@ -142,14 +144,19 @@ func rename(expression, self, oldSelf string) (string, error) {
 
 // renamable refuses what a renaming would change the meaning of: a comprehension
 // that binds the new name, and a name with a leading dot.
-func (u use) renamable(to string) error {
+func (u Use) renamable(to string) error {
 	root, _, _ := strings.Cut(to, ".")
 	if to != "" && u.free() && slices.Contains(u.scope, root) {
 		return fmt.Errorf("translate expression: %s at character %d is inside a macro that binds %s; rename the macro's variable",
 			u.name, u.offset+1, root)
 	}
-	if name, dotted := strings.CutPrefix(u.name, "."); dotted && (name == selfVar || name == oldSelfVar) {
+	if name, dotted := strings.CutPrefix(u.name, "."); dotted && (name == Self || name == OldSelf) {
 		return fmt.Errorf("translate expression: write %s at character %d without its leading dot", name, u.offset+1)
 	}
 	return nil
 }
+
+var identForm = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+// IsIdentifier reports whether a name has the form of a CEL identifier.
+func IsIdentifier(name string) bool { return identForm.MatchString(name) }

@@ -1,7 +1,8 @@
-package cel
+// Package resources resolves the names by which rules refer to resources. Clients use it without importing the engine.
+package resources
 
 import (
-	"maps"
+	"fmt"
 	"path"
 	"reflect"
 	"strings"
@@ -59,19 +60,35 @@ func kindOfClient(method reflect.Type) (kind schema.GroupVersionKind, ok bool) {
 }
 
 // BuiltIns returns the built-in resources by the name that rules use: the API version, a slash
-// and the plural, such as v1/pods. That name cannot collide with a custom resource's plural.
-func BuiltIns() map[string]BuiltIn { return maps.Clone(builtIns()) }
+// and the plural, such as v1/pods. That name cannot collide with a custom resource's plural. The caller must not modify the result.
+func BuiltIns() map[string]BuiltIn { return builtIns() }
 
-// ResolveResource returns the resource that a rule names. A name that is not built in is a plural
+// Resolve returns the resource that a rule names. A name that is not built in is a plural
 // within the given API version.
-func ResolveResource(name string, custom schema.GroupVersion) schema.GroupVersionResource {
-	if b, ok := builtIns()[name]; ok {
+func Resolve(name string, custom schema.GroupVersion) schema.GroupVersionResource {
+	if b, ok := BuiltIns()[name]; ok {
 		return b.Kind.GroupVersion().WithResource(path.Base(name))
 	}
 	return custom.WithResource(name)
 }
 
-func isBuiltIn(name string) bool {
-	_, ok := builtIns()[name]
+// IsBuiltIn reports whether a name is one of BuiltIns.
+func IsBuiltIn(name string) bool {
+	_, ok := BuiltIns()[name]
 	return ok
+}
+
+// Target is what a rule reads: an object in a namespace, or with an empty name all of them.
+type Target struct {
+	Resource, Namespace, Name string
+	// Selector is a label selector that limits the list.
+	Selector string
+}
+
+// String names the target in a message.
+func (t Target) String() string {
+	if t.Name == "" {
+		return fmt.Sprintf("the %s in namespace %q", t.Resource, t.Namespace)
+	}
+	return fmt.Sprintf("%s %q in namespace %q", t.Resource, t.Name, t.Namespace)
 }

@@ -1,4 +1,4 @@
-package cel
+package yamlfile
 
 import (
 	"errors"
@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // SourceError is a problem at a place of a file. Line and Column count from 1;
@@ -44,14 +42,14 @@ func DecodeStrict(file string, data []byte, out any) error {
 }
 
 func singleDocument(file string, data []byte) (*yaml.Node, error) {
-	all, problem := yamlfile.Documents(file, data)
+	all, problem := Documents(file, data)
 	switch {
 	case problem != nil:
 		return nil, (*SourceError)(problem)
 	case len(all) == 0:
 		return nil, &SourceError{File: file, Line: 1, Column: 1, Problem: "the file is empty"}
 	case len(all) > 1:
-		return nil, (*SourceError)(yamlfile.At(file, all[1], "found a second YAML document; the file must contain only one"))
+		return nil, (*SourceError)(At(file, all[1], "found a second YAML document; the file must contain only one"))
 	}
 	return all[0], nil
 }
