@@ -1,6 +1,7 @@
 package cel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/internal/crdwalk"
 	"github.com/quorate/quorate/cel/resources"
 )
 
@@ -31,9 +33,9 @@ type Engine struct {
 // resourceRules are the rules of one resource.
 type resourceRules struct {
 	group, kind string
-	trees       map[string]*crdTree // by served version
-	storage     string              // the version of an object that names none
-	gates       []*gateRule         // in catalogue order
+	trees       map[string]*crdwalk.Tree // by served version
+	storage     string                   // the version of an object that names none
+	gates       []*gateRule              // in catalogue order
 }
 
 // Judge gives the verdict on a request. The webhook, the audit, the controllers and the commands all call it.
@@ -90,11 +92,15 @@ func (rules *resourceRules) judgeBySchema(ctx context.Context, r *Request, versi
 	if tree == nil || r.Operation == Delete {
 		return nil, nil
 	}
-	var old any
-	if r.Operation == Update {
-		old = r.OldObject
+	found, warnings := tree.Judge(ctx, r.Object, r.replaced())
+	for _, f := range found {
+		finding := Finding{Rule: cmp.Or(f.Rule, EngineRule), Outcome: Deny, Message: f.Message, Field: f.Field, Reason: f.Reason}
+		if f.IsError {
+			finding.Outcome = RuleError
+		}
+		findings = append(findings, finding)
 	}
-	return tree.judge(ctx, r.Object, old)
+	return findings, warnings
 }
 
 // newVars checks a request, and returns the variables that its rules share.
@@ -158,7 +164,7 @@ func (e *Engine) Handles(resource string, op Operation, subresource string) bool
 	covers := func(g *gateRule) bool { return g.rule.covers(op, subresource) }
 	if rules := e.resources[resource]; rules != nil {
 		for _, tree := range rules.trees {
-			if tree.root != nil && op != Delete {
+			if !tree.IsEmpty() && op != Delete {
 				return true
 			}
 		}
@@ -167,4 +173,12 @@ func (e *Engine) Handles(resource string, op Operation, subresource string) bool
 		}
 	}
 	return slices.ContainsFunc(e.userRules[resource], covers)
+}
+
+// replaced returns the object that an update replaces, or a nil interface.
+func (r *Request) replaced() any {
+	if r.Operation != Update {
+		return nil
+	}
+	return r.OldObject
 }

@@ -68,7 +68,7 @@ func newCompared(t testing.TB) compared {
 	t.Cleanup(cancel)
 	return compared{
 		engine: byEngine(ctx, t, newEngine(t, c, injected...), r),
-		stock:  byStock(ctx, t, newStock(t, injected[0]), r),
+		stock:  byStock(ctx, t, injected[0], r),
 		policy: byPolicy(ctx, t, c, r),
 	}
 }
@@ -82,10 +82,16 @@ func byEngine(ctx context.Context, t testing.TB, e *Engine, r *Request) func() {
 }
 
 // byStock includes what the API server makes for ratcheting on each update.
-func byStock(ctx context.Context, t testing.TB, s stock, r *Request) func() {
+func byStock(ctx context.Context, t testing.TB, crd *apiextensionsv1.CustomResourceDefinition, r *Request) func() {
+	t.Helper()
+	s, err := crdschema.Structural(crd.Spec.Versions[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	validator := schemacel.NewValidator(s, true, celconfig.PerCallLimit)
 	return func() {
-		correlated := common.NewCorrelatedObject(r.Object, r.OldObject, &model.Structural{Structural: s.schema})
-		errs, _ := s.validator.Validate(ctx, nil, s.schema, r.Object, r.OldObject, celconfig.RuntimeCELCostBudget, schemacel.WithRatcheting(correlated))
+		correlated := common.NewCorrelatedObject(r.Object, r.OldObject, &model.Structural{Structural: s})
+		errs, _ := validator.Validate(ctx, nil, s, r.Object, r.OldObject, celconfig.RuntimeCELCostBudget, schemacel.WithRatcheting(correlated))
 		if len(errs) > 0 {
 			t.Fatal(errs)
 		}

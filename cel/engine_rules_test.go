@@ -77,25 +77,6 @@ func TestWithRuleRefuses(t *testing.T) {
 	}
 }
 
-// A rule that is compiled alone must mean what it means compiled with the others.
-func TestWithRuleCompilesAsNewDoes(t *testing.T) {
-	crd := readCRD(t, "testdata/widgets.yaml")
-	e := tellApart(newEngine(t, &Catalogue{Group: "example.com"}, crd))
-	for _, tree := range e.resources["widgets"].trees {
-		for _, n := range tree.nodes() {
-			for _, want := range tree.rules[n.index] {
-				got, err := n.compiler.compileOne(want.source)
-				if err != nil {
-					t.Errorf("%s: %v", want.key, err)
-				}
-				if got.usesOldSelf != want.usesOldSelf || got.optional != want.optional || got.field != want.field || (got.message == nil) != (want.message == nil) {
-					t.Errorf("%s: %+v, want %+v", want.key, got, want)
-				}
-			}
-		}
-	}
-}
-
 func TestRuleEnv(t *testing.T) {
 	e := widgetEngine(t, widgetRule("typed", "spec", "true"), webhookRule("gate", "spec", "true", nil))
 	for name, tc := range map[string]struct{ rule, expression, want string }{

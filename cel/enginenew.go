@@ -3,11 +3,11 @@ package cel
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/crdwalk"
 	"github.com/quorate/quorate/cel/resources"
 )
 
@@ -67,7 +67,7 @@ func (e *Engine) addBuiltInRule(r *Rule) error {
 }
 
 func newResourceRules(c *Catalogue, crd *apiextensionsv1.CustomResourceDefinition) (*resourceRules, error) {
-	rules := &resourceRules{group: c.Group, kind: crd.Spec.Names.Kind, trees: map[string]*crdTree{}}
+	rules := &resourceRules{group: c.Group, kind: crd.Spec.Names.Kind, trees: map[string]*crdwalk.Tree{}}
 	var problems []error
 	for _, version := range crd.Spec.Versions {
 		if version.Storage {
@@ -94,7 +94,7 @@ func newResourceRules(c *Catalogue, crd *apiextensionsv1.CustomResourceDefinitio
 	return rules, errors.Join(problems...)
 }
 
-func newVersionTree(c *Catalogue, resource string, version apiextensionsv1.CustomResourceDefinitionVersion) (*crdTree, error) {
+func newVersionTree(c *Catalogue, resource string, version apiextensionsv1.CustomResourceDefinitionVersion) (*crdwalk.Tree, error) {
 	s, err := crdschema.Structural(version)
 	if err != nil {
 		return nil, fmt.Errorf("read schema: %w", err)
@@ -103,28 +103,28 @@ func newVersionTree(c *Catalogue, resource string, version apiextensionsv1.Custo
 		r, ok := c.Rule(crdschema.RuleID(source, path))
 		return !ok || r.In(LayerWebhook)
 	}
-	tree, err := newCRDTree(s, judged)
+	tree, err := crdwalk.New(s, judged)
 	if err != nil {
 		return nil, err
 	}
-	return tree, tree.generated(c, resource)
+	return tree, checkGenerated(tree, c, resource)
 }
 
-// generated checks that the tree holds the catalogue's rules, unchanged and at
+// checkGenerated checks that the tree holds the catalogue's rules, unchanged and at
 // their places.
-func (t *crdTree) generated(c *Catalogue, resource string) error {
+func checkGenerated(t *crdwalk.Tree, c *Catalogue, resource string) error {
 	var problems []error
 	for _, r := range c.Rules {
-		if r.isFor(resource) && r.In(LayerCRD) && r.In(LayerWebhook) && !t.holds(r) {
+		if r.isFor(resource) && r.In(LayerCRD) && r.In(LayerWebhook) && !holdsRule(t, r) {
 			problems = append(problems, fmt.Errorf("rule %s at %q: %w", r.ID, r.Path, ErrNotGenerated))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-func (t *crdTree) holds(r *Rule) bool {
-	n, i := t.find(r.ID)
-	return n != nil && n.path == r.Path && sameRule(t.rules[n.index][i].source, validationOf(r))
+func holdsRule(t *crdwalk.Tree, r *Rule) bool {
+	held, ok := t.Rule(r.ID)
+	return ok && held.Path == r.Path && sameRule(held.Source, validationOf(r))
 }
 
 func sameRule(a, b apiextensionsv1.ValidationRule) bool {
@@ -138,19 +138,9 @@ func sameRule(a, b apiextensionsv1.ValidationRule) bool {
 		a.FieldPath == b.FieldPath && reason(a) == reason(b)
 }
 
-// find gives the node that has the rule, and the rule's place among the node's.
-func (t *crdTree) find(id string) (*crdNode, int) {
-	for _, n := range t.nodes() {
-		if i := slices.IndexFunc(t.rules[n.index], func(r crdRule) bool { return r.key == id }); i >= 0 {
-			return n, i
-		}
-	}
-	return nil, -1
-}
-
 func (rules *resourceRules) any() bool {
 	for _, tree := range rules.trees {
-		if tree.root != nil {
+		if !tree.IsEmpty() {
 			return true
 		}
 	}

@@ -9,6 +9,9 @@ import (
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/interpreter"
+
+	"github.com/quorate/quorate/cel/internal/crdwalk"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // ErrUnknownRule says that the engine judges no rule of that ID.
@@ -45,11 +48,8 @@ func (e *Engine) SchemaRules(resource string) []*Rule {
 		return nil
 	}
 	var all []*Rule
-	tree := rules.trees[rules.storage]
-	for _, n := range tree.nodes() {
-		for _, r := range tree.rules[n.index] {
-			all = append(all, &Rule{ID: r.key, Resource: resource, Path: n.path, Expression: r.source.Rule})
-		}
+	for _, r := range rules.trees[rules.storage].Rules() {
+		all = append(all, &Rule{ID: r.Key, Resource: resource, Path: r.Path, Expression: r.Source.Rule})
 	}
 	return all
 }
@@ -65,12 +65,7 @@ func (e *Engine) rulesWith(id string) *resourceRules {
 }
 
 func (rules *resourceRules) has(id string) bool {
-	for _, tree := range rules.trees {
-		if n, _ := tree.find(id); n != nil {
-			return true
-		}
-	}
-	return rules.gate(id) >= 0
+	return rules.treeWith(id) != nil || rules.gate(id) >= 0
 }
 
 func (rules *resourceRules) gate(id string) int {
@@ -90,34 +85,21 @@ func (rules *resourceRules) withRule(r *Rule) (*resourceRules, error) {
 	}
 	out.trees = maps.Clone(rules.trees)
 	for version, tree := range rules.trees {
-		changed, err := tree.withRule(r)
+		held, ok := tree.Rule(r.ID)
+		if !ok {
+			continue
+		}
+		source := validationOf(r)
+		if r.Reason == "" { // a rule that is not from a catalogue keeps its own texts
+			source = held.Source
+			source.Rule, source.Message = r.Expression, held.Fallback
+		}
+		changed, err := tree.WithRule(r.ID, source)
 		if err != nil {
 			return nil, fmt.Errorf("version %s: %w", version, err)
 		}
 		out.trees[version] = changed
 	}
-	return &out, nil
-}
-
-func (t *crdTree) withRule(r *Rule) (*crdTree, error) {
-	n, i := t.find(r.ID)
-	if n == nil {
-		return t, nil
-	}
-	source := validationOf(r)
-	if r.Reason == "" { // a rule that is not from a catalogue keeps its own texts
-		source = t.rules[n.index][i].source
-		source.Rule, source.Message = r.Expression, t.rules[n.index][i].fallback()
-	}
-	rule, err := n.compiler.compileOne(source)
-	if err != nil {
-		return nil, err
-	}
-	rule.id, rule.key = t.rules[n.index][i].id, r.ID
-	out := *t
-	out.rules = slices.Clone(t.rules)
-	out.rules[n.index] = slices.Clone(t.rules[n.index])
-	out.rules[n.index][i] = rule
 	return &out, nil
 }
 
@@ -131,21 +113,19 @@ func (e *Engine) RuleEnv(id string) (*celgo.Env, error) {
 	if i := rules.gate(id); i >= 0 {
 		return rules.gates[i].env, nil
 	}
-	n, i, tree := rules.find(id)
-	return n.compiler.env(tree.rules[n.index][i].optional)
+	return rules.treeWith(id).Env(id)
 }
 
-// find prefers the storage version.
-func (rules *resourceRules) find(id string) (*crdNode, int, *crdTree) {
-	versions := append([]string{rules.storage}, slices.Sorted(maps.Keys(rules.trees))...)
-	for _, version := range versions {
+// treeWith returns the tree of a version that has the rule, or nil. It prefers the storage version.
+func (rules *resourceRules) treeWith(id string) *crdwalk.Tree {
+	for _, version := range append([]string{rules.storage}, slices.Sorted(maps.Keys(rules.trees))...) {
 		if tree := rules.trees[version]; tree != nil {
-			if n, i := tree.find(id); n != nil {
-				return n, i, tree
+			if _, ok := tree.Rule(id); ok {
+				return tree
 			}
 		}
 	}
-	return nil, -1, nil
+	return nil
 }
 
 // Activations gives the variables of each evaluation of a rule that the request
@@ -158,19 +138,12 @@ func (e *Engine) Activations(id string, r *Request) ([]interpreter.Activation, e
 	}
 	out := make([]interpreter.Activation, len(evaluations))
 	for i, evaluation := range evaluations {
-		out[i] = evaluation.vars
+		out[i] = evaluation.Vars
 	}
 	return out, nil
 }
 
-// evaluation is one run of a rule.
-type evaluation struct {
-	vars interpreter.Activation
-	// field is the place of the node; empty at the root.
-	field string
-}
-
-func (e *Engine) evaluations(id string, r *Request) ([]evaluation, error) {
+func (e *Engine) evaluations(id string, r *Request) ([]expr.Evaluation, error) {
 	if e.rulesWith(id) == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownRule, id)
 	}
@@ -187,37 +160,11 @@ func (e *Engine) evaluations(id string, r *Request) ([]evaluation, error) {
 			return nil, nil
 		}
 		vars.ahead = r.Live
-		return []evaluation{{vars.of(context.Background(), rules.gates[i], newBudget()), rules.gates[i].rule.Path}}, nil
+		given := vars.of(context.Background(), rules.gates[i], newBudget())
+		return []expr.Evaluation{{Vars: given, Field: rules.gates[i].rule.Path}}, nil
 	}
 	if r.Operation == Delete {
 		return nil, nil
 	}
-	return rules.trees[vars.kind.Version].evaluations(id, r), nil
-}
-
-// evaluations lists the runs of a CRD rule.
-func (t *crdTree) evaluations(id string, r *Request) []evaluation {
-	v := &evaluationVisitor{id: id}
-	w := &crdWalk{tree: t, new: r.Object, visitor: v}
-	if r.Operation == Update {
-		w.old = r.OldObject
-	}
-	w.run()
-	return v.found
-}
-
-type evaluationVisitor struct {
-	id    string
-	found []evaluation
-}
-
-func (v *evaluationVisitor) visit(w *crdWalk, n *crdNode, self, oldSelf any) bool {
-	rules := w.tree.rules[n.index]
-	for i := range rules {
-		if rules[i].key == v.id && !rules[i].skips(oldSelf) {
-			a := newCRDActivation(rules, n, self, oldSelf)
-			v.found = append(v.found, evaluation{rules[i].vars(a), shown(w.fieldPath())})
-		}
-	}
-	return true
+	return rules.trees[vars.kind.Version].Evaluations(id, r.Object, r.replaced()), nil
 }

@@ -81,9 +81,9 @@ func (e *Engine) Explain(ctx context.Context, ruleID string, r *Request) (*Expla
 	}
 	out := &Explanation{Source: x.text(x.root), Value: notJudged}
 	for _, evaluation := range evaluations {
-		x.given, x.shown = evaluation.vars, map[string]bool{}
-		run := x.node(x.root, evaluation.vars)
-		run.Field = evaluation.field
+		x.given, x.shown = evaluation.Vars, map[string]bool{}
+		run := x.node(x.root, evaluation.Vars)
+		run.Field = evaluation.Field
 		run.decide()
 		out.Children = append(out.Children, run)
 	}
@@ -115,8 +115,8 @@ func (e *Engine) source(id string) (expression string, variables []Variable) {
 	if i := rules.gate(id); i >= 0 {
 		return rules.gates[i].rule.Expression, rules.gates[i].rule.Variables
 	}
-	n, i, tree := rules.find(id)
-	return tree.rules[n.index][i].source.Rule, nil
+	held, _ := rules.treeWith(id).Rule(id)
+	return held.Source.Rule, nil
 }
 
 // explainer evaluates sub-expressions, each as a program of its own. The root is

@@ -1,10 +1,13 @@
 package cel
 
 import (
+	"os"
 	"testing"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/cel/yamlfile"
 )
 
 // widgetCRD is a resource with each kind of schema node that rules treat apart.
@@ -123,4 +126,35 @@ func widgetRules(rules ...*Rule) *Catalogue {
 	c := &Catalogue{Group: "example.com", Rules: rules}
 	c.sort()
 	return c
+}
+
+func readCRD(t testing.TB, file string) *apiextensionsv1.CustomResourceDefinition {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	crd := &apiextensionsv1.CustomResourceDefinition{}
+	if err := yaml.UnmarshalStrict(data, crd); err != nil {
+		t.Fatal(err)
+	}
+	return crd
+}
+
+func objectOf(t testing.TB, text string) map[string]any {
+	t.Helper()
+	var out map[string]any
+	if err := yamlfile.DecodeStrict("object", []byte(text), &out); err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func newEngine(t testing.TB, c *Catalogue, crds ...*apiextensionsv1.CustomResourceDefinition) *Engine {
+	t.Helper()
+	e, err := New(c, crds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return e
 }

@@ -11,6 +11,7 @@ import (
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/types/ref"
+	"github.com/google/cel-go/interpreter"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/environment"
 	"k8s.io/apiserver/pkg/cel/library"
@@ -65,4 +66,11 @@ func MessageText(result ref.Val) (string, bool) {
 	text, ok := result.Value().(string)
 	text = strings.TrimSpace(text)
 	return text, ok && text != "" && len(text) <= celconfig.MaxEvaluatedMessageExpressionSizeBytes && !strings.Contains(text, "\n")
+}
+
+// Evaluation is one run of a rule.
+type Evaluation struct {
+	Vars interpreter.Activation
+	// Field is the place of the node; empty at the root.
+	Field string
 }

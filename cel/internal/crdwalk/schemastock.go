@@ -1,4 +1,4 @@
-package cel
+package crdwalk
 
 import (
 	"github.com/google/cel-go/common/types/ref"

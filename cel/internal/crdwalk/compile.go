@@ -1,4 +1,4 @@
-package cel
+package crdwalk
 
 import (
 	"errors"
@@ -31,14 +31,6 @@ type crdRule struct {
 	// usesOldSelf makes it a transition rule, optional one that runs all the same
 	// without an old value.
 	usesOldSelf, optional bool
-}
-
-// said is how errors name the rule.
-func (r *crdRule) said() string {
-	if r.source.Message != "" {
-		return strings.TrimSpace(r.source.Message)
-	}
-	return strings.TrimSpace(r.source.Rule)
 }
 
 // fallback is the message of a denial whose messageExpression is absent or fails.

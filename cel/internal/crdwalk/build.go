@@ -1,4 +1,4 @@
-package cel
+package crdwalk
 
 import (
 	"errors"
@@ -17,7 +17,7 @@ import (
 
 // treeBuilder walks a schema as the stock validator's constructor does.
 type treeBuilder struct {
-	tree     *crdTree
+	tree     *Tree
 	judged   judgedRules
 	ids      map[string]int
 	problems []error
@@ -26,9 +26,9 @@ type treeBuilder struct {
 // judgedRules says which of a schema's rules, at a node's path, are judged.
 type judgedRules func(r apiextensionsv1.ValidationRule, path string) bool
 
-// newCRDTree compiles the rules of a schema that are judged.
-func newCRDTree(s *schema.Structural, judged judgedRules) (*crdTree, error) {
-	b := &treeBuilder{tree: &crdTree{schema: newNodeSchema(s)}, judged: judged, ids: map[string]int{}}
+// New compiles the rules of a schema that are judged.
+func New(s *schema.Structural, judged judgedRules) (*Tree, error) {
+	b := &treeBuilder{tree: &Tree{schema: newNodeSchema(s)}, judged: judged, ids: map[string]int{}}
 	b.tree.root = b.node(buildPlace{
 		rules: s, schema: s, values: b.tree.schema, isRoot: true, declType: model.SchemaDeclType(s, true),
 	})
@@ -169,10 +169,10 @@ func nestedSchema(n *schema.NestedValueValidation) *schema.Structural {
 	return s
 }
 
-// crdTree holds the rules of one CRD version: the schema, pruned to the nodes
+// Tree holds the rules of one CRD version: the schema, pruned to the nodes
 // that have rules at or below them, and apart from it the compiled rules, so that
 // an engine with another rule shares the rest.
-type crdTree struct {
+type Tree struct {
 	root *crdNode // nil without any rule
 	// schema is the whole schema, for ratcheting.
 	schema *nodeSchema
@@ -202,7 +202,7 @@ type crdProperty struct {
 }
 
 // nodes lists the tree's nodes, in the order of evaluation.
-func (t *crdTree) nodes() []*crdNode {
+func (t *Tree) nodes() []*crdNode {
 	var all []*crdNode
 	var visit func(*crdNode)
 	visit = func(n *crdNode) {

@@ -1,4 +1,4 @@
-package cel
+package crdwalk
 
 import (
 	"context"
@@ -16,12 +16,12 @@ import (
 )
 
 //
-func TestEngineSaysWhatTheAPIServerSays(t *testing.T) {
+func TestTreeSaysWhatTheAPIServerSays(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	crd := readCRD(t, "testdata/widgets.yaml")
-	pairs := &pairs{t: t, stock: newStock(t, crd), engine: tellApart(newEngine(t, &Catalogue{Group: "example.com"}, crd)), seen: map[string]int{}}
+	s := widgetSchema(t)
+	pairs := &pairs{t: t, stock: newStock(s), tree: newTree(t, s), seen: map[string]int{}}
 	g := generator{rand.New(rand.NewPCG(1, 2))}
 	for range 1500 {
 		old := g.root(pairs.stock.schema)
@@ -30,7 +30,7 @@ func TestEngineSaysWhatTheAPIServerSays(t *testing.T) {
 		pairs.judge(self, old)
 	}
 	texts := strings.Join(slices.Sorted(maps.Keys(pairs.seen)), "\n")
-	for _, rule := range allRules(pairs.engine) {
+	for _, rule := range slices.Concat(pairs.tree.rules...) {
 		if mark := refusalMark(rule); !strings.Contains(texts, mark) {
 			t.Errorf("no pair was ever refused with %q", mark)
 		}
@@ -44,34 +44,30 @@ func TestEngineSaysWhatTheAPIServerSays(t *testing.T) {
 type pairs struct {
 	t                       *testing.T
 	stock                   stock
-	engine                  *Engine
+	tree                    *Tree
 	seen                    map[string]int
 	warned, allowed, failed int
 }
 
 func (p *pairs) judge(self, old map[string]any) {
 	p.t.Helper()
-	r := &Request{Operation: Create, Resource: "widgets", Object: self, OldObject: old}
-	if old != nil {
-		r.Operation = Update
-	}
-	v, refusals, warnings, differs := p.both(r)
+	findings, refusals, warnings, differs := p.both(self, old)
 	for range 20 {
 		if differs == "" {
 			break
 		}
 		// Two maps with an invalid value are unequal or in error, as Go's map
 		// order has it; both sides meet sooner or later.
-		v, refusals, warnings, differs = p.both(r)
+		findings, refusals, warnings, differs = p.both(self, old)
 	}
 	if differs != "" {
-		p.t.Fatalf("%s\nold %v\nnew %v\n%s", r.Operation, old, self, differs)
+		p.t.Fatalf("old %v\nnew %v\n%s", old, self, differs)
 	}
 	p.warned += len(warnings)
-	switch v.Outcome {
-	case Allow:
+	switch {
+	case len(findings) == 0:
 		p.allowed++
-	case RuleError:
+	case slices.ContainsFunc(findings, func(f Finding) bool { return f.IsError }):
 		p.failed++
 	}
 	for _, text := range refusals {
@@ -79,26 +75,21 @@ func (p *pairs) judge(self, old map[string]any) {
 	}
 }
 
-// both gives the engine's verdict in the API server's words, and how that differs.
-func (p *pairs) both(r *Request) (v Verdict, refusals, warnings []string, differs string) {
-	v = p.engine.Judge(context.Background(), r)
-	refusals, warnings = asAPIServer(p.engine, "widgets", v)
-	wantRefusals, wantWarnings := p.stock.said(context.Background(), r.Object, r.OldObject)
+// both gives the tree's findings, also in the API server's words, and how those differ.
+func (p *pairs) both(self, old map[string]any) (findings []Finding, refusals, warnings []string, differs string) {
+	var replaced any
+	if old != nil {
+		replaced = old
+	}
+	findings, warnings = p.tree.Judge(context.Background(), self, replaced)
+	refusals = asAPIServer(p.tree, findings)
+	slices.Sort(warnings)
+	wantRefusals, wantWarnings := p.stock.said(context.Background(), self, old)
 	if !slices.Equal(refusals, wantRefusals) || !slices.Equal(warnings, wantWarnings) {
 		differs = fmt.Sprintf("refusals (- API server, + engine):\n%s\nwarnings:\n%s",
 			diff.Diff(wantRefusals, refusals), diff.Diff(wantWarnings, warnings))
 	}
-	return v, refusals, warnings, differs
-}
-
-func allRules(e *Engine) []crdRule {
-	var all []crdRule
-	for _, rules := range e.resources {
-		for _, tree := range rules.trees {
-			all = append(all, slices.Concat(tree.rules...)...)
-		}
-	}
-	return all
+	return findings, refusals, warnings, differs
 }
 
 // refusalMark is what a refusal by the rule contains, whatever its message says.
@@ -109,5 +100,21 @@ func refusalMark(r crdRule) string {
 	case r.source.Reason != nil && *r.source.Reason == apiextensionsv1.FieldValueDuplicate:
 		return "FieldValueDuplicate"
 	}
-	return r.said()
+	return nameInErrors(r.source)
+}
+
+// A rule that is compiled alone must mean what it means compiled with the others.
+func TestWithRuleCompilesAsNewDoes(t *testing.T) {
+	tree := newTree(t, widgetSchema(t))
+	for _, n := range tree.nodes() {
+		for _, want := range tree.rules[n.index] {
+			got, err := n.compiler.compileOne(want.source)
+			if err != nil {
+				t.Errorf("%s: %v", want.key, err)
+			}
+			if got.usesOldSelf != want.usesOldSelf || got.optional != want.optional || got.field != want.field || (got.message == nil) != (want.message == nil) {
+				t.Errorf("%s: %+v, want %+v", want.key, got, want)
+			}
+		}
+	}
 }

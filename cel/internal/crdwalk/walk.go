@@ -1,4 +1,4 @@
-package cel
+package crdwalk
 
 import (
 	"maps"
@@ -23,7 +23,7 @@ type nodeVisitor interface {
 // exists because a PATCH takes 1.14 times as long with the stock validator, and is worth keeping
 // while that ratio is above 1.02.
 type crdWalk struct {
-	tree     *crdTree
+	tree     *Tree
 	new, old any
 	visitor  nodeVisitor
 	path     []crdStep

@@ -1,4 +1,4 @@
-package cel
+package crdwalk
 
 import (
 	"context"
@@ -14,6 +14,15 @@ import (
 	"github.com/quorate/quorate/cel/internal/expr"
 )
 
+// Finding is one rule's objection.
+type Finding struct {
+	// Rule is the rule's ID. It is empty if the budget is spent, which is no single rule's doing.
+	Rule string
+	// IsError is set if the rule could not be evaluated.
+	IsError                bool
+	Message, Field, Reason string
+}
+
 // crdJudge evaluates a tree's rules with the stock validator's verdicts, texts
 // and budget. Of a rule error the finding has the cause alone.
 type crdJudge struct {
@@ -23,9 +32,9 @@ type crdJudge struct {
 	warnings []string
 }
 
-// judge gives the findings of a pair of objects, and as warnings the denials that
+// Judge gives the findings of a pair of objects, and as warnings the denials that
 // ratcheting lets pass. old is nil on CREATE.
-func (t *crdTree) judge(ctx context.Context, self, old any) ([]Finding, []string) {
+func (t *Tree) Judge(ctx context.Context, self, old any) ([]Finding, []string) {
 	j := &crdJudge{ctx: ctx, budget: celconfig.RuntimeCELCostBudget}
 	w := &crdWalk{tree: t, new: self, old: old, visitor: j}
 	w.run()
@@ -35,7 +44,7 @@ func (t *crdTree) judge(ctx context.Context, self, old any) ([]Finding, []string
 func (j *crdJudge) visit(w *crdWalk, n *crdNode, self, oldSelf any) bool {
 	rules := w.tree.rules[n.index]
 	if j.budget <= 0 {
-		j.fail(w, EngineRule, expr.OutOfBudget)
+		j.fail(w, "", expr.OutOfBudget)
 		return false
 	}
 	a := newCRDActivation(rules, n, self, oldSelf)
@@ -63,7 +72,7 @@ func (j *crdJudge) rule(w *crdWalk, n *crdNode, r *crdRule, a *crdActivation, se
 	}
 	result, cost, err := expr.Evaluate(j.ctx, r.program, r.vars(a))
 	if cost > uint64(j.budget) {
-		j.fail(w, EngineRule, expr.OutOfBudget)
+		j.fail(w, "", expr.OutOfBudget)
 		return false
 	}
 	j.budget -= int64(cost)
@@ -85,7 +94,7 @@ func overLimit(err error) bool {
 
 // fail records that a rule could not be evaluated, which is not ratcheted.
 func (j *crdJudge) fail(w *crdWalk, rule, cause string) {
-	j.findings = append(j.findings, Finding{Rule: rule, Outcome: RuleError, Message: cause, Field: shown(w.fieldPath())})
+	j.findings = append(j.findings, Finding{Rule: rule, IsError: true, Message: cause, Field: shown(w.fieldPath())})
 }
 
 // deny records a denial, or a warning where the rule is ratcheted; false means
@@ -97,14 +106,14 @@ func (j *crdJudge) deny(w *crdWalk, n *crdNode, r *crdRule, a *crdActivation, se
 	}
 	message, err := j.message(r, a)
 	if err != nil {
-		j.add(w, r, Finding{Rule: EngineRule, Outcome: RuleError, Message: err.Error(), Field: shown(at)}, field.Invalid(at, n.kind, err.Error()))
+		j.add(w, r, Finding{IsError: true, Message: err.Error(), Field: shown(at)}, field.Invalid(at, n.kind, err.Error()))
 		return false
 	}
 	if n.kind == "object" || n.kind == "array" {
 		self = field.OmitValueType{}
 	}
 	e := fieldError(at, self, message, r.source.Reason)
-	j.add(w, r, Finding{Rule: r.id, Outcome: Deny, Message: e.Detail, Field: shown(at), Reason: string(e.Type)}, e)
+	j.add(w, r, Finding{Rule: r.id, Message: e.Detail, Field: shown(at), Reason: string(e.Type)}, e)
 	return true
 }
 

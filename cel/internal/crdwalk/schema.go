@@ -1,4 +1,4 @@
-package cel
+package crdwalk
 
 import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
