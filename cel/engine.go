@@ -24,7 +24,7 @@ const EngineRule = "engine"
 // webhook can judge. It is immutable and safe for concurrent use. The zero Engine has no rules.
 type Engine struct {
 	group     string
-	order     map[string]int
+	order     Order
 	resources map[string]*resourceRules
 	// userRules has the AdmissionRules of each resource, in the order of their evaluation.
 	userRules map[string][]*gateRule
@@ -66,7 +66,7 @@ func (e *Engine) Judge(ctx context.Context, r *Request) (v Verdict) {
 		}
 		v.Findings, schemaWarnings = rules.judgeBySchema(ctx, r, vars.kind.Version)
 		vars.judge(ctx, rules.gates, &v)
-		inOrder(e.order, v.Findings)
+		e.order.Sort(v.Findings)
 	}
 	if userRules != nil && !r.UserRulesDeadline.IsZero() {
 		var cancel context.CancelFunc
@@ -161,7 +161,7 @@ func (rules *resourceRules) version(r *Request) (string, error) {
 // Handles reports whether there is a rule for such requests. CRD rules are judged
 // on CREATE and UPDATE, whatever the subresource.
 func (e *Engine) Handles(resource string, op Operation, subresource string) bool {
-	covers := func(g *gateRule) bool { return g.rule.covers(op, subresource) }
+	covers := func(g *gateRule) bool { return g.rule.Covers(op, subresource) }
 	if rules := e.resources[resource]; rules != nil {
 		for _, tree := range rules.trees {
 			if !tree.IsEmpty() && op != Delete {

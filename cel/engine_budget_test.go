@@ -1,4 +1,4 @@
-package cel
+package cel_test
 
 import (
 	"context"
@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // long is a name by which a match costs a thousand times its pattern's length/4.
@@ -19,16 +21,16 @@ func costing(units int, name string) string {
 }
 
 func TestGateRulesShareTheBudgetOfARequest(t *testing.T) {
-	var rules []*Rule
+	var rules []*cel.Rule
 	for i := range 32 {
-		rules = append(rules, webhookRule(fmt.Sprintf("r%02d", i), "spec", costing(500_000, "self.name"), nil))
+		rules = append(rules, ruletest.WebhookRule(fmt.Sprintf("r%02d", i), "spec", costing(500_000, "self.name"), nil))
 	}
-	v := widgetEngine(t, rules...).Judge(context.Background(), widgetRequest(t, "spec: {size: 3}", "spec: {size: 5, name: "+long+"}"))
-	if v.Outcome != RuleError || len(v.Findings) == 0 || len(v.Findings) == 32 {
+	v := ruletest.WidgetEngine(t, rules...).Judge(context.Background(), ruletest.WidgetRequest(t, "spec: {size: 3}", "spec: {size: 5, name: "+long+"}"))
+	if v.Outcome != cel.RuleError || len(v.Findings) == 0 || len(v.Findings) == 32 {
 		t.Fatalf("%s with %d findings", v.Outcome, len(v.Findings))
 	}
 	for _, f := range v.Findings {
-		if f != (Finding{Rule: EngineRule, Outcome: RuleError, Message: expr.OutOfBudget, Field: "spec"}) {
+		if f != (cel.Finding{Rule: cel.EngineRule, Outcome: cel.RuleError, Message: expr.OutOfBudget, Field: "spec"}) {
 			t.Errorf("finding %+v", f)
 		}
 	}

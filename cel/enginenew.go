@@ -19,7 +19,7 @@ var ErrNotGenerated = errors.New("the rule in the CRD differs from the rule file
 // the CRDs are judged too. Every served version is compiled. A rule whose
 // resource is not built in and has no CRD is an error (ErrNoCRD). All errors are joined.
 func New(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (*Engine, error) {
-	e := &Engine{group: c.Group, order: orderOf(c), resources: map[string]*resourceRules{}}
+	e := &Engine{group: c.Group, order: c.Order(), resources: map[string]*resourceRules{}}
 	var problems []error
 	for _, crd := range crds {
 		if crd.Spec.Group != c.Group {
@@ -124,7 +124,7 @@ func checkGenerated(t *crdwalk.Tree, c *Catalogue, resource string) error {
 
 func holdsRule(t *crdwalk.Tree, r *Rule) bool {
 	held, ok := t.Rule(r.ID)
-	return ok && held.Path == r.Path && sameRule(held.Source, validationOf(r))
+	return ok && held.Path == r.Path && sameRule(held.Source, r.Validation())
 }
 
 func sameRule(a, b apiextensionsv1.ValidationRule) bool {

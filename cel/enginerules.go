@@ -89,7 +89,7 @@ func (rules *resourceRules) withRule(r *Rule) (*resourceRules, error) {
 		if !ok {
 			continue
 		}
-		source := validationOf(r)
+		source := r.Validation()
 		if r.Reason == "" { // a rule that is not from a catalogue keeps its own texts
 			source = held.Source
 			source.Rule, source.Message = r.Expression, held.Fallback

@@ -1,4 +1,4 @@
-package cel
+package cel_test
 
 import (
 	"context"
@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // outline prints an explanation, a line a sub-expression; * marks what decided.
-func outline(x *Explanation, indent string) string {
+func outline(x *cel.Explanation, indent string) string {
 	mark := ""
 	if x.Decided {
 		mark = " *"
@@ -28,12 +31,12 @@ func outline(x *Explanation, indent string) string {
 
 func TestExplain(t *testing.T) {
 	for name, tc := range map[string]struct {
-		rule     *Rule
+		rule     *cel.Rule
 		old, new string
 		want     []string
 	}{
 		"a conjunction stops at what is false": {
-			widgetRule("r", "spec", "self.size > 1 && self.size < oldSelf.size && self.name == 'a'"),
+			ruletest.WidgetRule("r", "spec", "self.size > 1 && self.size < oldSelf.size && self.name == 'a'"),
 			"spec: {size: 3}", "spec: {size: 5, name: a}", []string{
 				`spec: self.size > 1 && self.size < oldSelf.size && self.name == "a" => false`,
 				`  self.size > 1 => true`,
@@ -44,7 +47,7 @@ func TestExplain(t *testing.T) {
 				`  self.name == "a" => `,
 			}},
 		"a conjunction that holds": {
-			widgetRule("r", "spec", "self.size > 1 && (has(self.name) || self.size == 5)"),
+			ruletest.WidgetRule("r", "spec", "self.size > 1 && (has(self.name) || self.size == 5)"),
 			"spec: {}", "spec: {size: 5}", []string{
 				`spec: self.size > 1 && (has(self.name) || self.size == 5) => true`,
 				`  self.size > 1 => true *`,
@@ -55,7 +58,7 @@ func TestExplain(t *testing.T) {
 				`      self.size => 5`,
 			}},
 		"a negation": {
-			widgetRule("r", "spec", "!(self.size > 1 && self.size < 9)"),
+			ruletest.WidgetRule("r", "spec", "!(self.size > 1 && self.size < 9)"),
 			"spec: {}", "spec: {size: 5}", []string{
 				`spec: !(self.size > 1 && self.size < 9) => false`,
 				`  self.size > 1 && self.size < 9 => true`,
@@ -65,7 +68,7 @@ func TestExplain(t *testing.T) {
 				`      self.size => 5`,
 			}},
 		"a loop stops at the item that settles it": {
-			widgetRule("r", "spec", "!self.parts.exists(p, p.size > 1)"),
+			ruletest.WidgetRule("r", "spec", "!self.parts.exists(p, p.size > 1)"),
 			"spec: {}", "spec: {parts: [{name: a, size: 1}, {name: b, size: 2}, {name: c, size: 3}]}", []string{
 				`spec: !self.parts.exists(p, p.size > 1) => false`,
 				`  self.parts.exists(p, p.size > 1) => true`,
@@ -77,7 +80,7 @@ func TestExplain(t *testing.T) {
 				`        p.size => 2`,
 			}},
 		"a loop in a loop": {
-			widgetRule("r", "spec", "self.parts.all(p, oldSelf.parts.exists(o, o.name == p.name))"),
+			ruletest.WidgetRule("r", "spec", "self.parts.all(p, oldSelf.parts.exists(o, o.name == p.name))"),
 			"spec: {parts: [{name: a}]}", "spec: {parts: [{name: b}]}", []string{
 				`spec: self.parts.all(p, oldSelf.parts.exists(o, o.name == p.name)) => false`,
 				`  p = {"name":"b"} => false`,
@@ -88,7 +91,7 @@ func TestExplain(t *testing.T) {
 				`          p.name => "b"`,
 			}},
 		"a filter shows its items and decides as a whole": {
-			widgetRule("r", "spec", "self.parts.filter(p, p.size > 1).size() > 1"),
+			ruletest.WidgetRule("r", "spec", "self.parts.filter(p, p.size > 1).size() > 1"),
 			"spec: {}", "spec: {parts: [{name: a, size: 1}, {name: b, size: 2}]}", []string{
 				`spec: self.parts.filter(p, p.size > 1).size() > 1 => false *`,
 				`  self.parts.filter(p, p.size > 1).size() => 1`,
@@ -101,7 +104,7 @@ func TestExplain(t *testing.T) {
 				`          p.size => 2`,
 			}},
 		"a map by two variables": {
-			widgetRule("r", "spec", "self.notes.all(k, v, k != v)"),
+			ruletest.WidgetRule("r", "spec", "self.notes.all(k, v, k != v)"),
 			"spec: {}", "spec: {notes: {b: b, a: x}}", []string{
 				`spec: self.notes.all(k, v, k != v) => false`,
 				`  k = "a", v = "x" => true`,
@@ -114,7 +117,7 @@ func TestExplain(t *testing.T) {
 				`      v => "b"`,
 			}},
 		"a list by two variables": {
-			widgetRule("r", "spec", "self.parts.all(i, p, p.size > i)"),
+			ruletest.WidgetRule("r", "spec", "self.parts.all(i, p, p.size > i)"),
 			"spec: {}", "spec: {parts: [{name: a, size: 0}]}", []string{
 				`spec: self.parts.all(i, p, p.size > i) => false`,
 				`  i = 0, p = {"name":"a","size":0} => false`,
@@ -123,7 +126,7 @@ func TestExplain(t *testing.T) {
 				`      i => 0`,
 			}},
 		"the branch that was taken": {
-			widgetRule("r", "spec", "has(self.name) ? self.name == 'a' : self.size == 1"),
+			ruletest.WidgetRule("r", "spec", "has(self.name) ? self.name == 'a' : self.size == 1"),
 			"spec: {}", "spec: {size: 2}", []string{
 				`spec: has(self.name) ? (self.name == "a") : (self.size == 1) => false`,
 				`  has(self.name) => false`,
@@ -132,7 +135,7 @@ func TestExplain(t *testing.T) {
 				`    self.size => 2`,
 			}},
 		"an error": {
-			widgetRule("r", "spec", "self.size > 1 && self.inner.value > 1"),
+			ruletest.WidgetRule("r", "spec", "self.size > 1 && self.inner.value > 1"),
 			"spec: {}", "spec: {size: 2}", []string{
 				`spec: self.size > 1 && self.inner.value > 1 => error: no such key: inner`,
 				`  self.size > 1 => true`,
@@ -141,7 +144,7 @@ func TestExplain(t *testing.T) {
 				`    self.inner.value => error: no such key: inner`,
 			}},
 		"a gate rule": {
-			webhookRule("r", "status", "self == null || request.operation != 'UPDATE' || self.?phase.orValue('x') == 'x'", nil),
+			ruletest.WebhookRule("r", "status", "self == null || request.operation != 'UPDATE' || self.?phase.orValue('x') == 'x'", nil),
 			"", "spec: {}", []string{
 				`status: self == null || request.operation != "UPDATE" || self.?phase.orValue("x") == "x" => true`,
 				`  self == null => true *`,
@@ -150,44 +153,44 @@ func TestExplain(t *testing.T) {
 				`  self.?phase.orValue("x") == "x" => `,
 			}},
 		"a rule that is not judged": {
-			widgetRule("r", "status", "self.phase == 'x'"), "", "spec: {}", []string{`self.phase == "x" => not applicable`}},
+			ruletest.WidgetRule("r", "status", "self.phase == 'x'"), "", "spec: {}", []string{`self.phase == "x" => not applicable`}},
 		"a long value is cut": {
-			widgetRule("r", "spec", "self.name == 'x'"), "", "spec: {name: " + strings.Repeat("é", 150) + "}", []string{
+			ruletest.WidgetRule("r", "spec", "self.name == 'x'"), "", "spec: {name: " + strings.Repeat("é", 150) + "}", []string{
 				`spec: self.name == "x" => false *`,
 				`  self.name => "` + strings.Repeat("é", 99) + "…",
 			}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.rule.Operations = nil
-			x, err := widgetEngine(t, tc.rule).Explain(context.Background(), "r", widgetRequest(t, tc.old, tc.new))
+			x, err := ruletest.WidgetEngine(t, tc.rule).Explain(context.Background(), "r", ruletest.WidgetRequest(t, tc.old, tc.new))
 			if err != nil {
 				t.Fatal(err)
 			}
-			wantText(t, outline(x, ""), lines(tc.want...)+"\n")
+			ruletest.WantText(t, outline(x, ""), ruletest.Lines(tc.want...)+"\n")
 		})
 	}
 }
 
 func TestExplainAtSeveralPlaces(t *testing.T) {
-	crd := newWidgetCRD(t)
+	crd := ruletest.WidgetCRD(t)
 	spec := crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"]
 	spec.Properties["parts"].Items.Schema.XValidations = []apiextensionsv1.ValidationRule{{Rule: "self.size > 1", Message: "is small (part)"}}
-	e := newEngine(t, widgetRules(), crd)
-	r := widgetRequest(t, "", "spec: {parts: [{name: a, size: 1}, {name: b, size: 2}]}")
+	e := ruletest.NewEngine(t, ruletest.WidgetRules(), crd)
+	r := ruletest.WidgetRequest(t, "", "spec: {parts: [{name: a, size: 1}, {name: b, size: 2}]}")
 	x, err := e.Explain(context.Background(), "part", r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, outline(x, ""), lines(
+	ruletest.WantText(t, outline(x, ""), ruletest.Lines(
 		`self.size > 1 => evaluated at 2 locations`,
 		`  spec.parts[0]: self.size > 1 => false *`,
 		`    self.size => 1`,
 		`  spec.parts[1]: self.size > 1 => true *`,
 		`    self.size => 2`)+"\n")
 	data, err := json.Marshal(x.Children[0])
-	wantText(t, errorText(err)+string(data), `{"source":"self.size \u003e 1","value":"false","field":"spec.parts[0]","decided":true,"children":[{"source":"self.size","value":"1"}]}`)
+	ruletest.WantText(t, ruletest.ErrorText(err)+string(data), `{"source":"self.size \u003e 1","value":"false","field":"spec.parts[0]","decided":true,"children":[{"source":"self.size","value":"1"}]}`)
 	_, err = e.Explain(context.Background(), "none", r)
-	wantText(t, errorText(err), "explain rule none: unknown rule: none")
-	_, err = e.Explain(context.Background(), "part", &Request{Resource: "widgets", Operation: Create})
-	wantText(t, errorText(err), "explain rule part: the request cannot be evaluated: CREATE without object")
+	ruletest.WantText(t, ruletest.ErrorText(err), "explain rule none: unknown rule: none")
+	_, err = e.Explain(context.Background(), "part", &cel.Request{Resource: "widgets", Operation: cel.Create})
+	ruletest.WantText(t, ruletest.ErrorText(err), "explain rule part: the request cannot be evaluated: CREATE without object")
 }

@@ -63,8 +63,8 @@ var (
 )
 
 const (
-	factsVar = "facts"
-	nowVar   = "now"
+	FactsVar = "facts"
+	NowVar   = "now"
 )
 
 func newWebhookEnv(more ...celgo.EnvOption) (*celgo.Env, error) {
@@ -73,7 +73,7 @@ func newWebhookEnv(more ...celgo.EnvOption) (*celgo.Env, error) {
 }
 
 func webhookVariables(more ...celgo.EnvOption) []celgo.EnvOption {
-	return append(more, authorizerVariable, celgo.Variable(factsVar, factsType.CelType()), celgo.Variable(nowVar, celgo.TimestampType))
+	return append(more, authorizerVariable, celgo.Variable(FactsVar, factsType.CelType()), celgo.Variable(NowVar, celgo.TimestampType))
 }
 
 func newGateEnv(variables ...celgo.EnvOption) (*celgo.Env, error) {

@@ -23,14 +23,14 @@ import (
 	"github.com/quorate/quorate/cel/resources"
 )
 
-// covers reports whether the rule is judged for such a request.
-func (r *Rule) covers(op Operation, subresource string) bool {
+// Covers reports whether the rule is judged for such a request.
+func (r *Rule) Covers(op Operation, subresource string) bool {
 	return slices.Contains(r.RunsOn(), op) && slices.Contains(r.RunsFor(), subresource)
 }
 
 // applies leaves out the rules that do not bind the requester.
 func (g *gateRule) applies(r *Request) bool {
-	return g.rule.covers(r.Operation, r.Subresource) && (!r.IsController || g.rule.Binds != BindsAllButController)
+	return g.rule.Covers(r.Operation, r.Subresource) && (!r.IsController || g.rule.Binds != BindsAllButController)
 }
 
 // selects reports whether the rule applies in a namespace with these labels.
@@ -233,16 +233,16 @@ func (a *gateActivation) ResolveName(name string) (any, bool) {
 		return a.authorizerValue(), a.request.Authorizer != nil
 	case expr.Live:
 		return a.liveValue(), true
-	case factsVar:
+	case FactsVar:
 		if a.facts == nil {
 			a.facts = lazyFacts(a.request)
 		}
 		return a.facts, true
-	case reservationsVar:
+	case ReservationsVar:
 		return reservationsValue(a.request.Reservations), true
 	case etcdNameVar:
 		return types.String(a.request.EtcdName), true
-	case nowVar:
+	case NowVar:
 		return types.Timestamp{Time: a.request.Now.UTC()}, !a.request.Now.IsZero()
 	}
 	return nil, false
@@ -253,7 +253,7 @@ func (*gateActivation) Parent() interpreter.Activation { return nil }
 
 func (v *gateVars) authorizerValue() ref.Val {
 	if v.authorizer == nil && v.request.Authorizer != nil {
-		v.authorizer = library.NewAuthorizerVal(userInfo(v.request.User), accessWatcher{v})
+		v.authorizer = library.NewAuthorizerVal(expr.User(v.request.User), accessWatcher{v})
 	}
 	return v.authorizer
 }
@@ -274,7 +274,7 @@ func (v *gateVars) admissionRequest() ref.Val {
 		Resource: resource, RequestResource: &resource,
 		SubResource: r.Subresource, RequestSubResource: r.Subresource,
 		Name: r.Name, Namespace: r.Namespace, Operation: admissionv1.Operation(r.Operation),
-		UserInfo: r.User, DryRun: &r.DryRun, Options: runtime.RawExtension{Object: object(r.Options)},
+		UserInfo: r.User, DryRun: &r.DryRun, Options: runtime.RawExtension{Object: expr.Object(r.Options)},
 	})
 	return v.admission
 }

@@ -52,7 +52,7 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	if len(catalogue.Rules) == 0 {
 		return nil, fmt.Errorf("load rules from %s: %w", dir, ErrNoRules)
 	}
-	catalogue.sort()
+	catalogue.Sort()
 	return catalogue, nil
 }
 

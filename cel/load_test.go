@@ -1,4 +1,4 @@
-package cel
+package cel_test
 
 import (
 	"errors"
@@ -8,7 +8,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/diff"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/yamlfile"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 const goodRule = `id: b-rule
@@ -31,35 +33,19 @@ func rulesIn(files map[string]string) fstest.MapFS {
 	return fsys
 }
 
-func lines(text ...string) string { return strings.Join(text, "\n") }
-
-func wantText(t *testing.T, got, want string) {
-	t.Helper()
-	if got != want {
-		t.Errorf("unexpected text:\n%s", diff.Diff(want, got))
-	}
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
-}
-
 func TestLoadReadsOnlyTheListedSubdirectories(t *testing.T) {
 	files := rulesIn(map[string]string{"policy.yaml": "folders: [listed]", "listed/b-rule.yaml": goodRule, "apart/c-rule.yaml": goodRule})
-	c, err := Load(files, "rules")
+	c, err := cel.Load(files, "rules")
 	if err != nil || len(c.Rules) != 1 || c.Rules[0].File != "rules/listed/b-rule.yaml" {
 		t.Fatalf("got %+v and the error %v, want only the listed rule", c, err)
 	}
 	files["rules/policy.yaml"].Data = []byte("folders: [listed, misspelt]")
-	_, err = Load(files, "rules")
-	wantText(t, errorText(err), "list rule directory rules: open rules/misspelt: file does not exist")
+	_, err = cel.Load(files, "rules")
+	ruletest.WantText(t, ruletest.ErrorText(err), "list rule directory rules: open rules/misspelt: file does not exist")
 }
 
 func TestLoadSortsRulesAndLeavesOtherFilesOut(t *testing.T) {
-	c, err := Load(rulesIn(map[string]string{
+	c, err := cel.Load(rulesIn(map[string]string{
 		"b-rule.yaml":      goodRule,
 		"a-rule.yaml":      strings.ReplaceAll(strings.ReplaceAll(goodRule, "b-rule", "a-rule"), "etcds", "talosclusters"),
 		"c-rule.yaml":      strings.ReplaceAll(goodRule, "b-rule", "c-rule"),
@@ -74,10 +60,10 @@ func TestLoadSortsRulesAndLeavesOtherFilesOut(t *testing.T) {
 	for _, r := range c.Rules {
 		ids = append(ids, r.Resource+"/"+r.ID)
 	}
-	wantText(t, strings.Join(ids, " "), "etcds/b-rule etcds/c-rule talosclusters/a-rule")
-	wantText(t, c.Group, "example.com")
+	ruletest.WantText(t, strings.Join(ids, " "), "etcds/b-rule etcds/c-rule talosclusters/a-rule")
+	ruletest.WantText(t, c.Group, "example.com")
 	r, ok := c.Rule("b-rule")
-	if !ok || r.File != "rules/b-rule.yaml" || r.FieldPath != ".replicas" || !r.In(LayerVAP) || r.Binds != BindsEveryone {
+	if !ok || r.File != "rules/b-rule.yaml" || r.FieldPath != ".replicas" || !r.In(cel.LayerVAP) || r.Binds != cel.BindsEveryone {
 		t.Errorf("b-rule was read as %+v", r)
 	}
 	if _, ok := c.Rule("missing"); ok {
@@ -96,7 +82,7 @@ func TestLoadRefusesWithPositions(t *testing.T) {
 		"unknown, repeated and mistyped fields, all at once": {
 			files: map[string]string{"b-rule.yaml": "id: b-rule\nmesage: x\nid: again\nlayers: crd\nfieldPath: 5\n" +
 				"live:\n  peers: {resource: etcds, nam: x}\nbinds: {}\n"},
-			want: lines(
+			want: ruletest.Lines(
 				`rules/b-rule.yaml:2:1: unknown field "mesage"`,
 				`rules/b-rule.yaml:3:1: duplicate field "id"`,
 				`rules/b-rule.yaml:4:9: layers: must be a list, got a string`,
@@ -106,7 +92,7 @@ func TestLoadRefusesWithPositions(t *testing.T) {
 		},
 		"problems of several files": {
 			files: map[string]string{"a.yaml": "x: 1", "b.yaml": "- 1"},
-			want: lines(
+			want: ruletest.Lines(
 				`rules/a.yaml:1:1: unknown field "x"`,
 				`rules/b.yaml:1:1: the document: must be a mapping, got a list`),
 		},
@@ -130,22 +116,22 @@ func TestLoadRefusesWithPositions(t *testing.T) {
 		"no rules":           {map[string]string{"a_test.yaml": "x"}, "load rules from rules: no rule files"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, err := Load(rulesIn(tc.files), "rules")
+			c, err := cel.Load(rulesIn(tc.files), "rules")
 			if c != nil {
 				t.Error("a catalogue came with the error")
 			}
-			wantText(t, errorText(err), tc.want)
+			ruletest.WantText(t, ruletest.ErrorText(err), tc.want)
 		})
 	}
 }
 
 func TestLoadNamesTheMissingFolder(t *testing.T) {
-	_, err := Load(fstest.MapFS{}, "rules")
-	wantText(t, errorText(err), "list rule directory rules: open rules: file does not exist")
+	_, err := cel.Load(fstest.MapFS{}, "rules")
+	ruletest.WantText(t, ruletest.ErrorText(err), "list rule directory rules: open rules: file does not exist")
 }
 
 func TestLoadErrorsCarryTheirPlace(t *testing.T) {
-	_, err := Load(rulesIn(map[string]string{"a.yaml": "id: a\nx: 1"}), "rules")
+	_, err := cel.Load(rulesIn(map[string]string{"a.yaml": "id: a\nx: 1"}), "rules")
 	var place *yamlfile.SourceError
 	if !errors.As(err, &place) || place.Line != 2 || place.Column != 1 || place.File != "rules/a.yaml" {
 		t.Errorf("no place in %v", err)
@@ -159,19 +145,19 @@ func TestDecodeStrictGivesWhatJSONWould(t *testing.T) {
 		Share float64        `json:"share"`
 		None  *int           `json:"none"`
 	}
-	err := yamlfile.DecodeStrict("f.yaml", []byte(lines("any:", "  when: 2026-01-02", "  n: 3", "  f: 1.5", "  l: &l [true, null]",
+	err := yamlfile.DecodeStrict("f.yaml", []byte(ruletest.Lines("any:", "  when: 2026-01-02", "  n: 3", "  f: 1.5", "  l: &l [true, null]",
 		"  again: *l", "flag: true", "share: 2", "none: null")), &out)
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, diff.Diff(out.Any, map[string]any{
+	ruletest.WantText(t, diff.Diff(out.Any, map[string]any{
 		"when": "2026-01-02", "n": int64(3), "f": 1.5, "l": []any{true, nil}, "again": []any{true, nil},
 	}), "")
 	if out.Flag == nil || !*out.Flag || out.Share != 2 || out.None != nil {
 		t.Errorf("decoded %+v", out)
 	}
 	err = yamlfile.DecodeStrict("f.yaml", []byte("any: {b: !!binary aGk=, []: {}}\nshare: x\nflag: 99\n"), &out)
-	wantText(t, errorText(err), lines(
+	ruletest.WantText(t, ruletest.ErrorText(err), ruletest.Lines(
 		`f.yaml:1:10: any.b: binary data cannot be represented in JSON`,
 		`f.yaml:1:25: any: field names must be strings`,
 		`f.yaml:2:8: share: must be a number, got a string`,

@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/yamlfile"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -119,20 +119,12 @@ func (c *fakeCluster) NamespaceLabels(name string) (map[string]string, error) {
 	return map[string]string{"environment": name}, c.err
 }
 
-func decodeObject(t *testing.T, text string) (object map[string]any) {
-	t.Helper()
-	if err := yamlfile.DecodeStrict("object", []byte(text), &object); err != nil {
-		t.Fatal(err)
-	}
-	return object
-}
-
 func scaleIn(t *testing.T, cluster *fakeCluster) *cel.Request {
 	t.Helper()
 	const etcd = "{kind: Etcd, metadata: {name: orders}, spec: {replicas: %d}}"
 	return &cel.Request{
 		Operation: cel.Update, Resource: "etcds", Subresource: cel.Scale, Namespace: "production", Now: time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC),
-		OldObject: decodeObject(t, fmt.Sprintf(etcd, 5)), Object: decodeObject(t, fmt.Sprintf(etcd, 3)), Cluster: cluster,
+		OldObject: ruletest.Object(t, fmt.Sprintf(etcd, 5)), Object: ruletest.Object(t, fmt.Sprintf(etcd, 3)), Cluster: cluster,
 	}
 }
 
@@ -255,8 +247,8 @@ func TestFacts(t *testing.T) {
 		rule := cel.CompileUserRule(admissionRule(t, "r", "resource: "+tt.resource+`
 messageExpression: "'%s %d %d %d %s %s'.format([facts.hasQuorum, facts.voters, facts.healthyVoters, facts.spareVoters, facts.operations.join(','), facts.lastVerifiedBackup])"`))
 		f, _ := rule.Violation(t.Context(), &cel.Request{
-			Operation: cel.Create, Resource: tt.resource, Object: decodeObject(t, "spec: {"+tt.spec+": {name: orders}}"),
-			Cluster: &fakeCluster{objects: decodeObject(t, tt.objects)},
+			Operation: cel.Create, Resource: tt.resource, Object: ruletest.Object(t, "spec: {"+tt.spec+": {name: orders}}"),
+			Cluster: &fakeCluster{objects: ruletest.Object(t, tt.objects)},
 		})
 		if f.Message != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.resource, f.Message, tt.want)
@@ -265,7 +257,7 @@ messageExpression: "'%s %d %d %d %s %s'.format([facts.hasQuorum, facts.voters, f
 }
 
 func TestFactsOfAnExternalCluster(t *testing.T) {
-	backup := decodeObject(t, `status: {snapshots: [{time: "2030-01-01T11:00:00Z", verified: "2030-01-01T11:01:00Z"}]}`)
+	backup := ruletest.Object(t, `status: {snapshots: [{time: "2030-01-01T11:00:00Z", verified: "2030-01-01T11:01:00Z"}]}`)
 	for expression, wantRefusal := range map[string]bool{
 		"facts.lastVerifiedBackup == timestamp('2030-01-01T11:00:00Z') && facts.operations == []": false,
 		"facts.voters == 0": true, // The number is unknown.

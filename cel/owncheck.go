@@ -116,7 +116,7 @@ func (c RuleChecker) checkFields(r *Rule) (problems []RuleProblem) {
 		want(problem == "", fmt.Sprintf("spec.variables[%d].name", i), problem)
 	}
 	// Such a rule would fail on every request, because the object is null.
-	idents := r.usesOf(r.Expression)
+	idents := r.UsesOf(r.Expression)
 	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !expr.MentionsFree(idents, expr.Self), "spec.expression", "a DELETE request has no self; use oldSelf")
 	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !expr.MentionsFree(idents, expr.OldSelf), "spec.expression", "a CREATE request has no oldSelf; use self")
 	return append(problems, checkExceptions(r)...)
@@ -157,7 +157,7 @@ func (c RuleChecker) newTypeChecker(r *Rule) (*typeChecker, error) {
 	live := apiservercel.NewObjectType(liveType.TypeName(), fields)
 	env, err := newTypedGateEnv(self.CelType(), []*apiservercel.DeclType{self, live, factsType},
 		webhookVariables(celgo.Variable(expr.Live, live.CelType()))...)
-	roots := map[string]*apiservercel.DeclType{expr.Self: self, expr.OldSelf: self, expr.Live: live, factsVar: factsType}
+	roots := map[string]*apiservercel.DeclType{expr.Self: self, expr.OldSelf: self, expr.Live: live, FactsVar: factsType}
 	return &typeChecker{env: env, roots: roots}, err
 }
 

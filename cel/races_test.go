@@ -1,9 +1,11 @@
-package cel
+package cel_test
 
 import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cel"
 )
 
 // Two requests can be admitted on the same live state, so the manual has to say what then happens for each such rule.
@@ -21,7 +23,7 @@ func TestEachLiveRuleHasItsRace(t *testing.T) {
 		}
 	}
 	for _, folder := range []string{".", "components"} {
-		catalogue, err := Load(os.DirFS("rules"), folder)
+		catalogue, err := cel.Load(os.DirFS("rules"), folder)
 		if err != nil {
 			t.Fatal(err)
 		}

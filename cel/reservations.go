@@ -15,11 +15,11 @@ type Reservation struct {
 }
 
 const (
-	reservationsVar = "reservations"
+	ReservationsVar = "reservations"
 	etcdNameVar     = "etcdName"
 )
 
-var reservationsVariable = celgo.Variable(reservationsVar, celgo.ListType(celgo.MapType(celgo.StringType, celgo.StringType)))
+var reservationsVariable = celgo.Variable(ReservationsVar, celgo.ListType(celgo.MapType(celgo.StringType, celgo.StringType)))
 
 func reservationsValue(reservations []Reservation) ref.Val {
 	items := make([]map[string]string, len(reservations))

@@ -2,6 +2,9 @@ package cel
 
 import (
 	"slices"
+	"strings"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 )
@@ -152,4 +155,16 @@ func (r *Rule) AppliesTo() []string {
 		return r.Resources
 	}
 	return []string{r.Resource}
+}
+
+// Validation returns the rule as an entry of x-kubernetes-validations.
+func (r *Rule) Validation() apiextensionsv1.ValidationRule {
+	reason := apiextensionsv1.FieldValueErrorReason(r.Reason)
+	return apiextensionsv1.ValidationRule{
+		Rule:              strings.TrimSpace(r.Expression),
+		Message:           strings.TrimSpace(r.Message),
+		MessageExpression: strings.TrimSpace(r.MessageExpression),
+		Reason:            &reason,
+		FieldPath:         r.FieldPath,
+	}
 }

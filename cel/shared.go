@@ -46,7 +46,7 @@ func loadShared(fsys fs.FS, file string) (*Shared, error) {
 // addTo leaves a rule alone that reads no shared variable, because the live reads would bind it to the webhook.
 func (s *Shared) addTo(r *Rule) error {
 	merged := Rule{Variables: slices.Concat(s.Variables, r.Variables)}
-	if used := merged.variablesOf(r.Expression, r.MessageExpression); len(used) == 0 || !slices.Contains(s.Variables, used[0]) {
+	if used := merged.VariablesOf(r.Expression, r.MessageExpression); len(used) == 0 || !slices.Contains(s.Variables, used[0]) {
 		return nil
 	}
 	if len(r.Live) > 0 || r.Path != "" {

@@ -1,10 +1,12 @@
-package cel
+package cel_test
 
 import (
 	"errors"
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/quorate/quorate/cel"
 )
 
 func sharedFolder(rule string) fstest.MapFS {
@@ -19,30 +21,30 @@ func sharedFolder(rule string) fstest.MapFS {
 }
 
 func TestSharedVariables(t *testing.T) {
-	c, err := Load(sharedFolder("variables: [{name: limit, expression: '2'}], expression: 'variables.count < variables.limit'"), ".")
+	c, err := cel.Load(sharedFolder("variables: [{name: limit, expression: '2'}], expression: 'variables.count < variables.limit'"), ".")
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := New(c, nil)
+	e, err := cel.New(c, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Request{Operation: Delete, Resource: "v1/pods", OldObject: map[string]any{}}
+	r := &cel.Request{Operation: cel.Delete, Resource: "v1/pods", OldObject: map[string]any{}}
 	r.Live = map[string]any{"pods": []any{map[string]any{"name": "x"}, map[string]any{"name": "y"}}}
-	if v := e.Judge(t.Context(), r); v.Outcome != Deny || len(v.Findings) != 2 {
+	if v := e.Judge(t.Context(), r); v.Outcome != cel.Deny || len(v.Findings) != 2 {
 		t.Errorf("got %+v, want a denial by both rules", v)
 	}
 	var names []string
 	if err := e.ReadShared(t.Context(), r, "names", &names); err != nil || strings.Join(names, " ") != "x y" {
 		t.Errorf("got the names %q and the error %v", names, err)
 	}
-	if err := e.ReadShared(t.Context(), r, "limit", new(int)); !errors.Is(err, ErrNoVariable) {
+	if err := e.ReadShared(t.Context(), r, "limit", new(int)); !errors.Is(err, cel.ErrNoVariable) {
 		t.Errorf("got the error %v for a rule's own variable", err)
 	}
 
 	// The first rule must not lend its values to one whose shared variable was changed.
 	mutant := *c.Rules[1]
-	mutant.Variables = append([]Variable{{Name: "names", Expression: "live.pods.filter(p, false).map(p, p.name)"}}, mutant.Variables[1:]...)
+	mutant.Variables = append([]cel.Variable{{Name: "names", Expression: "live.pods.filter(p, false).map(p, p.name)"}}, mutant.Variables[1:]...)
 	if e, err = e.WithRule(&mutant); err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +54,7 @@ func TestSharedVariables(t *testing.T) {
 }
 
 func TestRuleWithoutSharedVariablesReadsNothing(t *testing.T) {
-	c, err := Load(sharedFolder("expression: 'true'"), ".")
+	c, err := cel.Load(sharedFolder("expression: 'true'"), ".")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +64,7 @@ func TestRuleWithoutSharedVariablesReadsNothing(t *testing.T) {
 }
 
 func TestRuleWithSharedVariablesHasNoLiveReadsOfItsOwn(t *testing.T) {
-	_, err := Load(sharedFolder("live: {pods: {resource: v1/services}}, expression: 'variables.count < 2'"), ".")
+	_, err := cel.Load(sharedFolder("live: {pods: {resource: v1/services}}, expression: 'variables.count < 2'"), ".")
 	if err == nil || !strings.Contains(err.Error(), "b.yaml: a rule that reads the variables of common.yaml cannot set live or path") {
 		t.Errorf("got the error %v", err)
 	}

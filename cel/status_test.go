@@ -1,4 +1,4 @@
-package cel
+package cel_test
 
 import (
 	"maps"
@@ -13,7 +13,9 @@ import (
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/types"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // writtenByKubernetes are the built-in resources whose status rules may read without protecting it. No role for users
@@ -23,14 +25,14 @@ var writtenByKubernetes = []string{"v1/nodes", "v1/persistentvolumeclaims", "v1/
 
 // A refusal is worth nothing if the requester can first write the status on which it depends.
 func TestDenyRulesReadOnlyProtectedStatus(t *testing.T) {
-	own, crds := realRules(t)
-	components, err := Load(os.DirFS("rules"), "components")
+	own, crds := ruletest.RealRules(t)
+	components, err := cel.Load(os.DirFS("rules"), "components")
 	if err != nil {
 		t.Fatal(err)
 	}
 	readers := map[statusPart][]string{}
 	for _, r := range slices.Concat(own.Rules, components.Rules) {
-		if r.Action != ActionWarn && !slices.Equal(r.RunsFor(), []string{Status}) {
+		if r.Action != cel.ActionWarn && !slices.Equal(r.RunsFor(), []string{cel.Status}) {
 			for part := range statusReadBy(t, r) {
 				readers[part] = append(readers[part], r.ID)
 			}
@@ -55,7 +57,7 @@ func TestDenyRulesReadOnlyProtectedStatus(t *testing.T) {
 		}
 	}
 	for part, ids := range readers {
-		protects := func(r *Rule) bool { return refusesChangeOf(t, r, part) }
+		protects := func(r *cel.Rule) bool { return refusesChangeOf(t, r, part) }
 		if !slices.Contains(writtenByKubernetes, part.resource) && !slices.ContainsFunc(own.Rules, protects) {
 			t.Errorf("no rule protects %+v, which is read by %s", part, strings.Join(ids, ", "))
 		}
@@ -78,8 +80,8 @@ func statusFieldsOfFacts(t *testing.T) (fields []string) {
 }
 
 // refusesChangeOf reports whether a rule for a status refuses an update that changes nothing but the part.
-func refusesChangeOf(t *testing.T, r *Rule, part statusPart) bool {
-	if !r.isFor(part.resource) || !slices.Equal(r.RunsFor(), []string{Status}) || r.Action == ActionWarn {
+func refusesChangeOf(t *testing.T, r *cel.Rule, part statusPart) bool {
+	if !slices.Contains(r.AppliesTo(), part.resource) || !slices.Equal(r.RunsFor(), []string{cel.Status}) || r.Action == cel.ActionWarn {
 		return false
 	}
 	object := func(value any) any {
@@ -108,7 +110,7 @@ func refusesChangeOf(t *testing.T, r *Rule, part statusPart) bool {
 }
 
 // statusReadBy returns the parts of statuses on which a rule's verdict can depend.
-func statusReadBy(t *testing.T, r *Rule) map[statusPart]bool {
+func statusReadBy(t *testing.T, r *cel.Rule) map[statusPart]bool {
 	tracer := statusTracer{t, r.ID, map[statusPart]bool{}}
 	// The names live and variables stand for themselves, so that a selection such as live.etcd gives another name.
 	scope := map[string][]string{expr.Live: {expr.Live}, expr.Variables: {expr.Variables}}

@@ -24,7 +24,7 @@ var (
 
 // Validate checks what can be told from the rule files alone: names, texts, and
 // that each layer can do what the rule asks of it. Expressions are compiled by
-// New and CheckMinors. All problems are joined, each with its file.
+// New. All problems are joined, each with its file.
 func (c *Catalogue) Validate() error {
 	var problems []error
 	seen := map[string]*Rule{}

@@ -11,7 +11,6 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
-	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
 
 	"github.com/quorate/quorate/cel/internal/expr"
 )
@@ -29,8 +28,8 @@ type Variable struct {
 // Reference returns the name by which expressions read the variable.
 func (v Variable) Reference() string { return expr.Variables + "." + v.Name }
 
-// variablesOf returns the variables that the expressions read, also through other variables, in the rule's order.
-func (r *Rule) variablesOf(expressions ...string) (used []Variable) {
+// VariablesOf returns the variables that the expressions read, also through other variables, in the rule's order.
+func (r *Rule) VariablesOf(expressions ...string) (used []Variable) {
 	if len(r.Variables) == 0 {
 		return nil
 	}
@@ -56,7 +55,7 @@ func (r *Rule) variablesOf(expressions ...string) (used []Variable) {
 // withVariables returns an expression, followed by those of the variables that it reads.
 func (r *Rule) withVariables(expression string) []string {
 	all := []string{expression}
-	for _, v := range r.variablesOf(expression) {
+	for _, v := range r.VariablesOf(expression) {
 		all = append(all, v.Expression)
 	}
 	return all
@@ -64,13 +63,13 @@ func (r *Rule) withVariables(expression string) []string {
 
 // DecidingVariables returns the variables that the verdict can depend on. It leaves out those
 // that only the message reads.
-func (r *Rule) DecidingVariables() []Variable { return r.variablesOf(r.Expression) }
+func (r *Rule) DecidingVariables() []Variable { return r.VariablesOf(r.Expression) }
 
 // DecidingExpressions returns the rule's expression, followed by those of DecidingVariables.
 func (r *Rule) DecidingExpressions() []string { return r.withVariables(r.Expression) }
 
-// usesOf lists the identifiers of an expression and of the variables that it reads.
-func (r *Rule) usesOf(expression string) (all []expr.Use) {
+// UsesOf lists the identifiers of an expression and of the variables that it reads.
+func (r *Rule) UsesOf(expression string) (all []expr.Use) {
 	for _, text := range r.withVariables(expression) {
 		idents, _ := expr.Uses(text) // Compiling the rule reports a syntax error.
 		all = append(all, idents...)
@@ -158,27 +157,6 @@ func (g *gateRule) declareVariables(env, messageEnv *celgo.Env) (_, _ *celgo.Env
 	return env, messageEnv, err
 }
 
-// variablesProblem says why a policy would give the rule's variables another meaning than the webhook does.
-func (r *Rule) variablesProblem() error {
-	if len(r.Variables) == 0 {
-		return nil
-	}
-	if expr.MentionsFree(r.usesOf(r.MessageExpression), admissioncel.AuthorizerVarName) {
-		return fmt.Errorf("a message that reads the authorizer, also through a variable: %w", ErrNotForPolicy)
-	}
-	g, err := compileGateRule(r)
-	if err != nil {
-		return err
-	}
-	// A policy's variable has no optional type, so has() would find no field in it.
-	isOptional := func(v *gateVariable) bool { return v.valueType.TypeName() == types.OptionalType.TypeName() }
-	if i := slices.IndexFunc(g.variables, isOptional); i >= 0 {
-		return fmt.Errorf("variables[%d] (%s): an optional value is %w; end the expression with orValue()",
-			i, r.Variables[i].Name, ErrNotForPolicy)
-	}
-	return nil
-}
-
 // variableActivation adds a rule's variables, and charges their cost to the request's budget.
 type variableActivation struct {
 	interpreter.Activation
@@ -213,4 +191,16 @@ func (a *variableActivation) evaluate(v *gateVariable) ref.Val {
 		return types.WrapErr(fmt.Errorf("%s: %w", v.reference, err))
 	}
 	return value
+}
+
+// VariableTypes compiles the rule for the webhook, and returns the type of each variable.
+func (r *Rule) VariableTypes() (all []*celgo.Type, _ error) {
+	g, err := compileGateRule(r)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range g.variables {
+		all = append(all, v.valueType)
+	}
+	return all, nil
 }

@@ -1,19 +1,25 @@
-package cel
+package cel_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // withVariables returns a rule on the spec of widgets. Each variable is written as "name: expression".
-func withVariables(id, expression string, variables ...string) *Rule {
-	r := gate(widgetRule(id, "spec", expression), Update)
+func withVariables(id, expression string, variables ...string) *cel.Rule {
+	r := ruletest.Gate(ruletest.WidgetRule(id, "spec", expression), cel.Update)
 	for _, text := range variables {
 		name, value, _ := strings.Cut(text, ": ")
-		r.Variables = append(r.Variables, Variable{Name: name, Expression: value})
+		r.Variables = append(r.Variables, cel.Variable{Name: name, Expression: value})
 	}
 	return r
 }
@@ -24,24 +30,27 @@ func TestVariablesMeanTheSameInTheWebhookAndInAPolicy(t *testing.T) {
 		"spec: self", "growth: variables . spec.size - oldSelf.size", "fails: self.name == 'forced'")
 	grows.MessageExpression = "'Shrunk by %d. (grows)'.format([-variables.growth])"
 	slowly := withVariables("slowly", "[1].all(variables, variables == 1) && variables.growth", "growth: self.size <= 2 * oldSelf.size")
-	slowly.Variables = append(slowly.Variables, Variable{Name: "spec", Expression: "self"})
+	slowly.Variables = append(slowly.Variables, cel.Variable{Name: "spec", Expression: "self"})
 	slowly.Expression += " && has(variables.spec.size)"
-	engine := widgetEngine(t, grows, slowly)
-	_, policy := widgetLayers(t, widgetRules(grows, slowly))
-	for spec, want := range map[string][]Finding{
+	engine := ruletest.WidgetEngine(t, grows, slowly)
+	policy, err := apiserver.NewVAPLayer(ruletest.WidgetRules(grows, slowly), ruletest.PoliciesOf(t, grows, slowly))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for spec, want := range map[string][]cel.Finding{
 		"{size: 5}":               nil, // The variable that fails without a name is not read.
 		"{size: 1, name: forced}": nil,
-		"{size: 1, name: a}":      denied("grows", "Shrunk by 3. (grows)", "spec.size"),
-		"{size: 9}":               denied("slowly", slowly.Message, "spec.size"),
+		"{size: 1, name: a}":      ruletest.Denied("grows", "Shrunk by 3. (grows)", "spec.size"),
+		"{size: 9}":               ruletest.Denied("slowly", slowly.Message, "spec.size"),
 	} {
-		request := widgetRequest(t, "spec: {size: 4}", "spec: "+spec)
-		wantFindings(t, "webhook, "+spec, engine.Judge(t.Context(), request), want)
-		wantFindings(t, "policy, "+spec, policy.Judge(t.Context(), request), want)
+		request := ruletest.WidgetRequest(t, "spec: {size: 4}", "spec: "+spec)
+		ruletest.WantFindings(t, "webhook, "+spec, engine.Judge(t.Context(), request), want)
+		ruletest.WantFindings(t, "policy, "+spec, policy.Judge(t.Context(), request), want)
 	}
-	request := widgetRequest(t, "spec: {size: 4}", "spec: {size: 1}")
-	wantFindings(t, "webhook", engine.Judge(t.Context(), request), failed("grows", "variables.fails: no such key: name", "spec"))
-	if got := policy.Judge(t.Context(), request).Outcome; got != RuleError {
-		t.Errorf("the policy's verdict with a failing variable is %s, want %s", got, RuleError)
+	request := ruletest.WidgetRequest(t, "spec: {size: 4}", "spec: {size: 1}")
+	ruletest.WantFindings(t, "webhook", engine.Judge(t.Context(), request), ruletest.Failed("grows", "variables.fails: no such key: name", "spec"))
+	if got := policy.Judge(t.Context(), request).Outcome; got != cel.RuleError {
+		t.Errorf("the policy's verdict with a failing variable is %s, want %s", got, cel.RuleError)
 	}
 }
 
@@ -52,20 +61,20 @@ func TestVariablesCountOnceInTheCost(t *testing.T) {
 		variables = append(variables, fmt.Sprintf("v%d: %s", i, costly))
 		each, same = append(each, fmt.Sprintf("variables.v%d", i)), append(same, "variables.v0")
 	}
-	request := widgetRequest(t, "spec: {}", "spec: {name: "+long+"}")
-	judge := func(terms []string) Verdict {
-		return widgetEngine(t, withVariables("r", strings.Join(terms, " && "), variables...)).Judge(t.Context(), request)
+	request := ruletest.WidgetRequest(t, "spec: {}", "spec: {name: "+long+"}")
+	judge := func(terms []string) cel.Verdict {
+		return ruletest.WidgetEngine(t, withVariables("r", strings.Join(terms, " && "), variables...)).Judge(t.Context(), request)
 	}
-	wantFindings(t, "one variable twelve times", judge(same), nil)
-	wantFindings(t, "twelve variables", judge(each), failed(EngineRule, expr.OutOfBudget, "spec"))
+	ruletest.WantFindings(t, "one variable twelve times", judge(same), nil)
+	ruletest.WantFindings(t, "twelve variables", judge(each), ruletest.Failed(cel.EngineRule, expr.OutOfBudget, "spec"))
 }
 
 func TestInvalidVariables(t *testing.T) {
 	inCRD := withVariables("r", "variables.a", "a: true")
-	inCRD.Layers = []Layer{LayerCRD}
+	inCRD.Layers = []cel.Layer{cel.LayerCRD}
 	asks := withVariables("r", "true", "may: authorizer.path('/').check('get').allowed()")
 	asks.MessageExpression = "string(variables.may) + ' (r)'"
-	for want, rule := range map[string]*Rule{
+	for want, rule := range map[string]*cel.Rule{
 		"variables: a CRD's validation rules cannot have variables; remove the layer crd": inCRD,
 
 		`variables[0].name: "a-b" must be a CEL identifier`:             withVariables("r", "true", "a-b: 1"),
@@ -83,16 +92,16 @@ func TestInvalidVariables(t *testing.T) {
 		"found no matching overload for '_==_' applied to '(int, str":   withVariables("r", "variables.a == 'x'", "a: 1"),
 		"expression has the wrong type: want bool, got int":             withVariables("r", "variables.a", "a: 1"),
 	} {
-		catalogue := widgetRules(rule)
+		catalogue := ruletest.WidgetRules(rule)
 		err := catalogue.Validate()
 		if err == nil {
-			_, err = New(catalogue, crds(newWidgetCRD(t)))
+			_, err = cel.New(catalogue, []*apiextensionsv1.CustomResourceDefinition{ruletest.WidgetCRD(t)})
 		}
 		if err == nil {
-			_, _, err = Policies(catalogue, widgetController)
+			_, _, err = generate.Policies(catalogue, ruletest.Controller)
 		}
-		if !strings.Contains(errorText(err), want) {
-			t.Errorf("got the error %q, want one with %q", errorText(err), want)
+		if !strings.Contains(ruletest.ErrorText(err), want) {
+			t.Errorf("got the error %q, want one with %q", ruletest.ErrorText(err), want)
 		}
 	}
 }
@@ -102,7 +111,7 @@ func TestTheWebhookIsCalledForWhatVariablesRead(t *testing.T) {
 		"kept: self.metadata.labels.team == variables.before",
 		"unused: self.status")
 	rule.Path = ""
-	condition, err := WebhookCondition(widgetRules(rule))
+	condition, err := generate.WebhookCondition(ruletest.WidgetRules(rule))
 	if err != nil || !strings.Contains(condition, `object[?"metadata"][?"labels"][?"team"] != oldObject`) ||
 		strings.Contains(condition, "status") {
 		t.Errorf("got the condition %q and the error %v, want one that compares only the label", condition, err)
@@ -112,11 +121,11 @@ func TestTheWebhookIsCalledForWhatVariablesRead(t *testing.T) {
 func TestExplainShowsEachVariableWhereItIsFirstRead(t *testing.T) {
 	rule := withVariables("r", "variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread",
 		"sizes: [self.size]", "isLarge: variables.sizes[0] > 5", "unread: true")
-	got, err := widgetEngine(t, rule).Explain(t.Context(), "r", widgetRequest(t, "spec: {}", "spec: {size: 2}"))
+	got, err := ruletest.WidgetEngine(t, rule).Explain(t.Context(), "r", ruletest.WidgetRequest(t, "spec: {}", "spec: {size: 2}"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, outline(got, ""), lines(
+	ruletest.WantText(t, outline(got, ""), ruletest.Lines(
 		"spec: variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread => false",
 		"  variables.sizes.all(s, s > 0) => true",
 		"    variables.sizes => [2]",

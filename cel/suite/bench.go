@@ -14,6 +14,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/generate"
 )
 
 // judge is a layer.
@@ -37,7 +39,7 @@ type trial struct {
 	of      *kind
 	request *cel.Request
 	// input is the request as a policy gets it. It is set only for the case of a plain policy, which has no rule.
-	input cel.PolicyInput
+	input apiserver.PolicyInput
 }
 
 // exempt says that the rule does not bind who asks.
@@ -56,16 +58,16 @@ func newBench(f *Folder) (*bench, error) {
 		return nil, err
 	}
 	if uses(f.Catalogue, cel.LayerCRD) {
-		if b.layers[cel.LayerCRD], err = cel.NewCRDLayer(f.Catalogue, f.CRDs); err != nil {
+		if b.layers[cel.LayerCRD], err = apiserver.NewCRDLayer(f.Catalogue, f.CRDs); err != nil {
 			return nil, err
 		}
 	}
 	if uses(f.Catalogue, cel.LayerVAP) {
-		policies, _, err := cel.Policies(f.Catalogue, f.Policy.Controller)
+		policies, _, err := generate.Policies(f.Catalogue, f.Policy.Controller)
 		if err != nil {
 			return nil, err
 		}
-		if b.layers[cel.LayerVAP], err = cel.NewVAPLayer(f.Catalogue, policies); err != nil {
+		if b.layers[cel.LayerVAP], err = apiserver.NewVAPLayer(f.Catalogue, policies); err != nil {
 			return nil, err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 )
 
 // addPolicy adds a judge for each binding of a policy, so that what one binding lacks does not
@@ -82,7 +83,7 @@ type policyJudge struct {
 	*checker
 	policy  *admissionv1.ValidatingAdmissionPolicy
 	binding *admissionv1.ValidatingAdmissionPolicyBinding
-	compile func() (*cel.BoundPolicy, error)
+	compile func() (*apiserver.BoundPolicy, error)
 	reads   reads
 	// paramKind is nil if the policy has no parameters.
 	paramKind *kind
@@ -102,8 +103,8 @@ func (j policyJudge) boundBy(binding *admissionv1.ValidatingAdmissionPolicyBindi
 			match.NamespaceSelector, j.readsLabels = byName, j.readsLabels || readsLabels
 		}
 	}
-	j.compile = sync.OnceValues(func() (*cel.BoundPolicy, error) {
-		return cel.NewBoundPolicy(j.policy, []*admissionv1.ValidatingAdmissionPolicyBinding{binding})
+	j.compile = sync.OnceValues(func() (*apiserver.BoundPolicy, error) {
+		return apiserver.NewBoundPolicy(j.policy, []*admissionv1.ValidatingAdmissionPolicyBinding{binding})
 	})
 	return &j
 }
@@ -119,7 +120,7 @@ func (j *policyJudge) judge(ctx context.Context, s *subject) cel.Verdict {
 	if s.is("v1", "Namespace") {
 		request.Namespace = request.Name
 	}
-	in := cel.PolicyInput{Request: &request, Resource: s.of.resource, Objects: j.paramsFor(request.Namespace)}
+	in := apiserver.PolicyInput{Request: &request, Resource: s.of.resource, Objects: j.paramsFor(request.Namespace)}
 	if namespace, ok := j.namespaces[request.Namespace]; ok {
 		in.Objects = append(in.Objects, namespace)
 	}
@@ -172,7 +173,7 @@ func (j *policyJudge) refersTo(param map[string]any) bool {
 }
 
 // noteUncertainParams records why a cluster could evaluate the policy with other parameters.
-func (j *policyJudge) noteUncertainParams(s *subject, in cel.PolicyInput) {
+func (j *policyJudge) noteUncertainParams(s *subject, in apiserver.PolicyInput) {
 	k := j.paramKind
 	if k == nil {
 		return
@@ -204,13 +205,13 @@ func (j *policyJudge) scopeError(namespace string) error {
 }
 
 // lacks reports whether a cluster could apply the policy to the request, and what is missing to evaluate it.
-func (j *policyJudge) lacks(s *subject, in cel.PolicyInput) (applies bool, missing []need) {
+func (j *policyJudge) lacks(s *subject, in apiserver.PolicyInput) (applies bool, missing []need) {
 	policy, binding := j.policy, j.binding
 	_, knowsNamespace := j.namespaceLabels(s.request.Namespace)
 	if !knowsNamespace {
 		policy, binding = j.policyByName, j.bindingByName
 	}
-	matches, hasParams := cel.MatchPolicy(policy, binding, in)
+	matches, hasParams := apiserver.MatchPolicy(policy, binding, in)
 	if !matches {
 		if j.matchesAnotherVersion(policy, binding, in) {
 			return true, []need{needsVersion}
@@ -237,7 +238,7 @@ func (j *policyJudge) lacks(s *subject, in cel.PolicyInput) (applies bool, missi
 }
 
 // matchesAnotherVersion reports whether the API server would convert the object for the policy.
-func (j *policyJudge) matchesAnotherVersion(policy *admissionv1.ValidatingAdmissionPolicy, binding *admissionv1.ValidatingAdmissionPolicyBinding, in cel.PolicyInput) bool {
+func (j *policyJudge) matchesAnotherVersion(policy *admissionv1.ValidatingAdmissionPolicy, binding *admissionv1.ValidatingAdmissionPolicyBinding, in apiserver.PolicyInput) bool {
 	own := in.Resource.Version
 	return slices.ContainsFunc(j.library.versionsOf(in.Resource.GroupResource()), func(version string) bool {
 		if version == own {
@@ -254,7 +255,7 @@ func (j *policyJudge) matchesAnotherVersion(policy *admissionv1.ValidatingAdmiss
 				}
 			}
 		}
-		matches, _ := cel.MatchPolicy(policy, binding, in)
+		matches, _ := apiserver.MatchPolicy(policy, binding, in)
 		return matches
 	})
 }

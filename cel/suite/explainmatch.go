@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 )
 
 // predict returns what a layer does in a cluster. A test case's verdict leaves out the folder's match and an AdmissionRule's action.
@@ -94,11 +95,11 @@ func whyNotSelected(ctx context.Context, match *cel.Match, t *trial) (string, er
 	for _, c := range match.Conditions {
 		policy.Spec.Validations = append(policy.Spec.Validations, admissionv1.Validation{Expression: c.Expression, Message: c.Name})
 	}
-	bound, err := cel.NewBoundPolicy(policy, []*admissionv1.ValidatingAdmissionPolicyBinding{denyEverywhere()})
+	bound, err := apiserver.NewBoundPolicy(policy, []*admissionv1.ValidatingAdmissionPolicyBinding{denyEverywhere()})
 	if err != nil {
 		return "", fmt.Errorf("compile the match conditions: %w", err)
 	}
-	v, _ := bound.Judge(ctx, cel.PolicyInput{Request: &r, Resource: t.of.resource})
+	v, _ := bound.Judge(ctx, apiserver.PolicyInput{Request: &r, Resource: t.of.resource})
 	for _, f := range v.Findings {
 		if f.Outcome == cel.Deny {
 			return fmt.Sprintf("the match condition %s is false", f.Message), nil

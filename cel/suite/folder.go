@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -80,7 +81,7 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 			return nil, err
 		}
 	}
-	if f.CRDs, err = cel.Inject(f.Catalogue, crds); err != nil {
+	if f.CRDs, err = generate.Inject(f.Catalogue, crds); err != nil {
 		return nil, err
 	}
 	if f.kinds, err = kindsOf(f.Catalogue.Group, f.CRDs); err != nil {

@@ -20,6 +20,7 @@ import (
 	runtimeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 	"github.com/quorate/quorate/cel/resources"
 )
 
@@ -39,7 +40,7 @@ type kind struct {
 	// served is false for a version that a CRD has switched off, or that Kubernetes has removed.
 	served   bool
 	crd      *apiextensionsv1.CustomResourceDefinition
-	crdLayer func() (cel.Layered, error)
+	crdLayer func() (apiserver.Layered, error)
 }
 
 // ErrNoSchema says that no CRD defines a rule's resource.
@@ -70,8 +71,8 @@ func newKind(crd *apiextensionsv1.CustomResourceDefinition) (*kind, error) {
 		apiVersion: crd.Spec.Group + "/" + v.Name, name: crd.Spec.Names.Kind,
 		resource:   runtimeschema.GroupVersionResource{Group: crd.Spec.Group, Version: v.Name, Resource: crd.Spec.Names.Plural},
 		namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped, served: v.Served, crd: crd,
-		crdLayer: sync.OnceValues(func() (cel.Layered, error) {
-			return cel.NewCRDLayer(&cel.Catalogue{}, []*apiextensionsv1.CustomResourceDefinition{crd})
+		crdLayer: sync.OnceValues(func() (apiserver.Layered, error) {
+			return apiserver.NewCRDLayer(&cel.Catalogue{}, []*apiextensionsv1.CustomResourceDefinition{crd})
 		}),
 	}
 	if sub := v.Subresources; sub != nil {

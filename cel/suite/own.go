@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/internal/admission/builtin"
 )
 
@@ -128,7 +129,7 @@ func OwnRuleFolder(rule *cel.Rule) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.CRDs, err = cel.Inject(f.Catalogue, crds); err != nil {
+	if f.CRDs, err = generate.Inject(f.Catalogue, crds); err != nil {
 		return nil, err
 	}
 	f.kinds, err = kindsOf(v1alpha1.Group, f.CRDs)

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 )
 
 // plainPolicy is a ValidatingAdmissionPolicy with the bindings and parameters of its folder.
@@ -28,7 +29,7 @@ type plainPolicy struct {
 	policy   *admissionregistrationv1.ValidatingAdmissionPolicy
 	bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding
 	objects  []map[string]any
-	bound    *cel.BoundPolicy
+	bound    *apiserver.BoundPolicy
 }
 
 func newPlainPolicy(fsys fs.FS, folder *Folder, m manifest) (*plainPolicy, error) {
@@ -46,7 +47,7 @@ func newPlainPolicy(fsys fs.FS, folder *Folder, m manifest) (*plainPolicy, error
 	if p.objects, err = folder.library.readByPolicy(folder.library.manifests, p.policy.Spec.ParamKind); err != nil {
 		return nil, err
 	}
-	if p.bound, err = cel.NewBoundPolicy(p.policy, p.bindings); err != nil {
+	if p.bound, err = apiserver.NewBoundPolicy(p.policy, p.bindings); err != nil {
 		return nil, m.errorf(nil, "policy %s: %v", m.name(), err)
 	}
 	return p, nil
@@ -102,7 +103,7 @@ func (p *plainPolicy) prepare(written *Case) (*trial, error) {
 	if k.resource.GroupResource() == (schema.GroupResource{Resource: "namespaces"}) {
 		r.Namespace = r.Name
 	}
-	t.input = cel.PolicyInput{Request: r, Resource: k.resource}
+	t.input = apiserver.PolicyInput{Request: r, Resource: k.resource}
 	t.input.Objects, err = p.withParams(written)
 	return t, err
 }
@@ -221,10 +222,10 @@ func (p *plainPolicy) expressions() (all []*expression) {
 }
 
 func (p *plainPolicy) expression(list string, i int, text string, set func(*policySpec, string)) *expression {
-	compile := func(text string, options ...celgo.EnvOption) (*cel.BoundPolicy, error) {
+	compile := func(text string, options ...celgo.EnvOption) (*apiserver.BoundPolicy, error) {
 		changed := p.policy.DeepCopy()
 		set(&changed.Spec, text)
-		return cel.NewBoundPolicy(changed, p.bindings, options...)
+		return apiserver.NewBoundPolicy(changed, p.bindings, options...)
 	}
 	return &expression{
 		id: fmt.Sprintf("%s %s[%d]", p.name(), list, i), text: text,

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -68,7 +69,7 @@ func (r *runner) run(ctx context.Context) error {
 		r.problems(r.target.Dir, err)
 		return nil
 	}
-	if err := cel.CheckCosts(r.folder.Catalogue, r.folder.CRDs); err != nil {
+	if err := apiserver.CheckCosts(r.folder.Catalogue, r.folder.CRDs); err != nil {
 		r.problems(r.target.Dir, err)
 	}
 	for _, p := range r.folder.Problems {

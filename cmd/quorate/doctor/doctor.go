@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/admission/doctor"
@@ -152,11 +153,11 @@ func thisVersion(ctx context.Context, names doctor.Names) (doctor.Expected, doct
 	if err != nil {
 		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("compile the rules: %w", err)
 	}
-	policies, bindings, err := cel.Policies(catalogue, names.Controller())
+	policies, bindings, err := generate.Policies(catalogue, names.Controller())
 	if err != nil {
 		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("generate the policies: %w", err)
 	}
-	condition, err := cel.WebhookCondition(catalogue)
+	condition, err := generate.WebhookCondition(catalogue)
 	if err != nil {
 		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("generate the webhook's match condition: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/admission/doctor"
 	"github.com/quorate/quorate/internal/admission/why"
@@ -37,7 +38,7 @@ func TestProbeIsAllowedWithAWarning(t *testing.T) {
 	}
 	request := &cel.Request{Operation: cel.Create, Resource: "etcds", Namespace: probe.Target.Namespace, Object: probe.Object.Object}
 	request.User.Username = "alice"
-	for name, judge := range map[string]cel.Layered{"crd": gate.CRD, "vap": gate.VAP} {
+	for name, judge := range map[string]apiserver.Layered{"crd": gate.CRD, "vap": gate.VAP} {
 		if v := judge.Judge(context.Background(), request); v.Outcome != cel.Allow {
 			t.Errorf("layer %s: %+v", name, v)
 		}

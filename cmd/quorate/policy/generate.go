@@ -18,6 +18,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/base/format"
@@ -121,7 +123,7 @@ func writeCondition(file string, c *cel.Catalogue) error {
 	if file == "" {
 		return nil
 	}
-	condition, err := cel.WebhookCondition(c)
+	condition, err := generate.WebhookCondition(c)
 	if err != nil {
 		return err
 	}
@@ -133,9 +135,9 @@ func writeCondition(file string, c *cel.Catalogue) error {
 
 // generateCRDs gives the files of the CRD folder by name.
 func generateCRDs(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (map[string][]byte, error) {
-	injected, err := cel.Inject(c, crds)
+	injected, err := generate.Inject(c, crds)
 	if err == nil {
-		err = cel.CheckCosts(c, injected)
+		err = apiserver.CheckCosts(c, injected)
 	}
 	if err != nil {
 		return nil, err
@@ -153,7 +155,7 @@ func generateCRDs(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefini
 // generatePolicies gives the files of the policy folder: a policy with its
 // binding each.
 func generatePolicies(c *cel.Catalogue, controller string) (map[string][]byte, error) {
-	policies, bindings, err := cel.Policies(c, controller)
+	policies, bindings, err := generate.Policies(c, controller)
 	if err != nil {
 		return nil, err
 	}

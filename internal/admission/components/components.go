@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 )
 
@@ -20,7 +21,7 @@ import (
 const NodeWebhook = "nodes.components.quorate.dev"
 
 // targets has the requests that each webhook judges, by the webhook's name.
-var targets = map[string]cel.WebhookTarget{
+var targets = map[string]generate.WebhookTarget{
 	"components.quorate.dev":         {},
 	"scale.components.quorate.dev":   {IsScale: true},
 	"volumes.components.quorate.dev": {Resource: "v1/persistentvolumes"},
@@ -43,7 +44,7 @@ func Load() (*cel.Catalogue, error) {
 }
 
 // Matches has the requests that each webhook must be asked about, by the webhook's name.
-type Matches map[string]cel.WebhookMatch
+type Matches map[string]generate.WebhookMatch
 
 // LoadMatches returns the matches of an installation whose controller has this user name.
 func LoadMatches(controller string) (Matches, error) {
@@ -53,7 +54,7 @@ func LoadMatches(controller string) (Matches, error) {
 	}
 	matches := Matches{}
 	for name, target := range targets {
-		if matches[name], err = cel.BuiltInWebhookMatch(catalogue, target, controller); err != nil {
+		if matches[name], err = generate.BuiltInWebhookMatch(catalogue, target, controller); err != nil {
 			return nil, fmt.Errorf("build the match conditions of webhook %s: %w", name, err)
 		}
 	}
@@ -64,7 +65,7 @@ func LoadMatches(controller string) (Matches, error) {
 func (m Matches) Outdated(webhooks []admissionregistrationv1.ValidatingWebhook) []int {
 	var indexes []int
 	for i, w := range webhooks {
-		live := cel.WebhookMatch{Rules: w.Rules, ObjectSelector: w.ObjectSelector, MatchConditions: w.MatchConditions}
+		live := generate.WebhookMatch{Rules: w.Rules, ObjectSelector: w.ObjectSelector, MatchConditions: w.MatchConditions}
 		if wanted, ok := m[w.Name]; ok && !equality.Semantic.DeepEqual(live, wanted) {
 			indexes = append(indexes, i)
 		}

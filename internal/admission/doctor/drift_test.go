@@ -9,6 +9,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/manifests"
 )
@@ -108,7 +109,7 @@ type generatedPolicies struct {
 var generatePolicies = sync.OnceValues(func() (generated generatedPolicies, _ error) {
 	catalogue, err := cel.Load(rules.FS, ".")
 	if err == nil {
-		generated.policies, generated.bindings, err = cel.Policies(catalogue, DefaultNames().Controller())
+		generated.policies, generated.bindings, err = generate.Policies(catalogue, DefaultNames().Controller())
 	}
 	return generated, err
 })

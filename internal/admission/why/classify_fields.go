@@ -7,7 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 )
 
 func hasCauses(s metav1.Status) bool { return s.Details != nil && len(s.Details.Causes) > 0 }
@@ -46,7 +46,7 @@ func fieldError(c metav1.StatusCause) Row {
 		row.Field, row.Message = "", row.Message[i:]
 		return row
 	}
-	if failure, rule, failed := cel.CutRuleError(row.Message); failed {
+	if failure, rule, failed := apiserver.CutRuleError(row.Message); failed {
 		row.Layer, row.Verdict, row.Message, row.Rule = LayerCRD, Error, failure, ruleOf(rule)
 		return row
 	}
@@ -96,7 +96,7 @@ func detail(message string) string {
 // keepUnlessRule: the schema's own texts need their prefix and their value to be
 // understood, a rule's text stands alone.
 func keepUnlessRule(message, said string) string {
-	if _, _, failed := cel.CutRuleError(said); failed || ruleOf(said) != "" || unevaluated.MatchString(said) {
+	if _, _, failed := apiserver.CutRuleError(said); failed || ruleOf(said) != "" || unevaluated.MatchString(said) {
 		return said
 	}
 	return message

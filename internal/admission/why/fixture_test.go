@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/manifests"
 )
@@ -33,7 +34,7 @@ var theGate = sync.OnceValues(func() (*Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	if crds, err = cel.Inject(catalogue, crds); err != nil {
+	if crds, err = generate.Inject(catalogue, crds); err != nil {
 		return nil, err
 	}
 	return NewGate(catalogue, crds, controller)

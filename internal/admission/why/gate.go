@@ -12,6 +12,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/internal/admission/live"
 	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/internal/kube"
@@ -30,7 +32,7 @@ type Live = kube.Reader
 
 // Gate is what computes the layers that the server did not get to.
 type Gate struct {
-	CRD, VAP cel.Layered
+	CRD, VAP apiserver.Layered
 	Webhook  *cel.Engine
 	// Shapes are the kinds that are computed; any other is the server's alone.
 	Shapes map[schema.GroupVersionResource]Shape
@@ -149,15 +151,15 @@ func NewGate(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinition,
 	if err != nil {
 		return nil, fmt.Errorf("compile the webhook's rules: %w", err)
 	}
-	inCRD, err := cel.NewCRDLayer(c, crds)
+	inCRD, err := apiserver.NewCRDLayer(c, crds)
 	if err != nil {
 		return nil, fmt.Errorf("compile the CRD rules: %w", err)
 	}
-	policies, _, err := cel.Policies(c, controller)
+	policies, _, err := generate.Policies(c, controller)
 	if err != nil {
 		return nil, fmt.Errorf("generate the policies: %w", err)
 	}
-	inVAP, err := cel.NewVAPLayer(c, policies)
+	inVAP, err := apiserver.NewVAPLayer(c, policies)
 	if err != nil {
 		return nil, fmt.Errorf("compile the policies: %w", err)
 	}

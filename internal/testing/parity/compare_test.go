@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 )
 
 // fixed is a layer that always says the same.
@@ -75,7 +76,7 @@ func TestCompare(t *testing.T) {
 				pair.Request = &cel.Request{}
 			}
 			config := Config{Catalogue: rules, First: c.first, Workers: 1,
-				Layers: map[cel.Layer]cel.Layered{cel.LayerCRD: c.crd, cel.LayerWebhook: c.webhook, cel.LayerVAP: c.vap}}
+				Layers: map[cel.Layer]apiserver.Layered{cel.LayerCRD: c.crd, cel.LayerWebhook: c.webhook, cel.LayerVAP: c.vap}}
 			report, err := Run(t.Context(), config, slices.Values([]Pair{pair}))
 			if err != nil {
 				t.Fatal(err)
@@ -98,7 +99,7 @@ func TestCompare(t *testing.T) {
 
 func TestReportAddsUp(t *testing.T) {
 	rules := &cel.Catalogue{Rules: []*cel.Rule{{ID: "a", Layers: []cel.Layer{cel.LayerCRD, cel.LayerVAP}}}}
-	config := Config{Catalogue: rules, Workers: 3, Layers: map[cel.Layer]cel.Layered{cel.LayerCRD: fixed{deny("a", "no")}, cel.LayerVAP: fixed{}}}
+	config := Config{Catalogue: rules, Workers: 3, Layers: map[cel.Layer]apiserver.Layered{cel.LayerCRD: fixed{deny("a", "no")}, cel.LayerVAP: fixed{}}}
 	var pairs []Pair
 	for n := range uint64(50) {
 		pairs = append(pairs, Pair{Number: n, Request: &cel.Request{}})

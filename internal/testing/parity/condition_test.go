@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 )
 
 // matcher evaluates a match condition with the API server's code.
@@ -100,7 +101,7 @@ func TestConditionLetsNoRefusalBy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	condition, err := cel.WebhookCondition(c)
+	condition, err := generate.WebhookCondition(c)
 	if err != nil {
 		t.Fatal(err)
 	}

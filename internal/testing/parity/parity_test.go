@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 )
 
 // pairCount is 20,000, unless PARITY_PAIRS asks for another number, as make test-parity does.
@@ -125,7 +126,7 @@ func TestPlantedDifferencesAreFound(t *testing.T) {
 }
 
 // untilFound judges pairs of one resource, 5,000 at most, until three differ.
-func untilFound(t testing.TB, l map[cel.Layer]cel.Layered, resource string) *Report {
+func untilFound(t testing.TB, l map[cel.Layer]apiserver.Layered, resource string) *Report {
 	t.Helper()
 	c, _ := product(t)
 	rules := map[string]*cel.Rule{}
@@ -139,17 +140,4 @@ func untilFound(t testing.TB, l map[cel.Layer]cel.Layered, resource string) *Rep
 		}
 	}
 	return report
-}
-
-// TestProductRulesCompileForEachMinor holds the product's rules and CRDs against
-// every supported Kubernetes minor and its cost limits.
-func TestProductRulesCompileForEachMinor(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
-	defer func(minors []int) { cel.SupportedMinors = minors }(cel.SupportedMinors)
-	cel.SupportedMinors = cel.OperatorMinors()
-	if err := cel.CheckMinors(product(t)); err != nil {
-		t.Error(err)
-	}
 }

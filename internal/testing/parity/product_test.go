@@ -6,6 +6,8 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/manifests"
 )
@@ -26,7 +28,7 @@ func product(t testing.TB) (*cel.Catalogue, []*apiextensionsv1.CustomResourceDef
 	if err != nil {
 		t.Fatal(err)
 	}
-	if crds, err = cel.Inject(c, crds); err != nil {
+	if crds, err = generate.Inject(c, crds); err != nil {
 		t.Fatal(err)
 	}
 	return c, crds
@@ -43,19 +45,19 @@ func productGenerator(t testing.TB) *Generator {
 }
 
 // layers makes the three layers, each of a catalogue of its own.
-func layers(t testing.TB, ofCRD, ofWebhook, ofVAP *cel.Catalogue) map[cel.Layer]cel.Layered {
+func layers(t testing.TB, ofCRD, ofWebhook, ofVAP *cel.Catalogue) map[cel.Layer]apiserver.Layered {
 	t.Helper()
 	injected := func(c *cel.Catalogue) []*apiextensionsv1.CustomResourceDefinition {
 		crds, err := manifests.LoadCRDs()
 		if err == nil {
-			crds, err = cel.Inject(c, crds)
+			crds, err = generate.Inject(c, crds)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		return crds
 	}
-	crd, err := cel.NewCRDLayer(ofCRD, injected(ofCRD))
+	crd, err := apiserver.NewCRDLayer(ofCRD, injected(ofCRD))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,13 +65,13 @@ func layers(t testing.TB, ofCRD, ofWebhook, ofVAP *cel.Catalogue) map[cel.Layer]
 	if err != nil {
 		t.Fatal(err)
 	}
-	policies, _, err := cel.Policies(ofVAP, controller)
+	policies, _, err := generate.Policies(ofVAP, controller)
 	if err != nil {
 		t.Fatal(err)
 	}
-	vap, err := cel.NewVAPLayer(ofVAP, policies)
+	vap, err := apiserver.NewVAPLayer(ofVAP, policies)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return map[cel.Layer]cel.Layered{cel.LayerCRD: crd, cel.LayerWebhook: Webhook(engine, controller), cel.LayerVAP: vap}
+	return map[cel.Layer]apiserver.Layered{cel.LayerCRD: crd, cel.LayerWebhook: Webhook(engine, controller), cel.LayerVAP: vap}
 }

@@ -7,12 +7,13 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 )
 
 // Config says what is compared. A layer that is not there is left out.
 type Config struct {
 	Catalogue *cel.Catalogue
-	Layers    map[cel.Layer]cel.Layered
+	Layers    map[cel.Layer]apiserver.Layered
 	// First names the layers that tell the first of their findings alone, as the
 	// API server does of policies.
 	First []cel.Layer
@@ -62,7 +63,7 @@ func feed(ctx context.Context, queue chan<- Pair, pairs iter.Seq[Pair]) {
 }
 
 // Webhook is the engine as the webhook asks it: never for the controller.
-func Webhook(e *cel.Engine, controller string) cel.Layered { return webhook{e, controller} }
+func Webhook(e *cel.Engine, controller string) apiserver.Layered { return webhook{e, controller} }
 
 type webhook struct {
 	engine     *cel.Engine

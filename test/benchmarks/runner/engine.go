@@ -25,6 +25,7 @@ import (
 	"k8s.io/apiserver/pkg/cel/environment"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 )
 
 // errVerdict: every side must allow what is measured, or it measures a refusal.
@@ -87,7 +88,7 @@ func stockJudge(ctx context.Context, v *schemacel.Validator, sts *structural.Str
 
 // policySide is the evaluation of a policy's conditions, without matching.
 func policySide(ctx context.Context, s *subject) (side, error) {
-	policies, _, err := cel.Policies(s.catalogue, "controller")
+	policies, _, err := generate.Policies(s.catalogue, "controller")
 	if err != nil {
 		return side{}, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/manifests"
 )
@@ -63,7 +64,7 @@ func newSubject() (*subject, error) {
 	}
 	for _, crd := range crds {
 		if crd.Spec.Names.Kind == "Etcd" {
-			injected, err := cel.Inject(s.catalogue, []*apiextensionsv1.CustomResourceDefinition{crd})
+			injected, err := generate.Inject(s.catalogue, []*apiextensionsv1.CustomResourceDefinition{crd})
 			if err != nil {
 				return nil, err
 			}

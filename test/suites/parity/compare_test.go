@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
 	"github.com/quorate/quorate/internal/testing/parity"
 )
 
 // compare has the comparison of the runs in process judge by what was recorded.
 func (h *hearing) compare(ctx context.Context, verdicts map[cel.Layer]recorded, trials []*trial) (*parity.Report, error) {
-	config := parity.Config{Catalogue: h.rules, Layers: map[cel.Layer]cel.Layered{}, First: []cel.Layer{cel.LayerVAP}, Workers: 1}
+	config := parity.Config{Catalogue: h.rules, Layers: map[cel.Layer]apiserver.Layered{}, First: []cel.Layer{cel.LayerVAP}, Workers: 1}
 	for layer, known := range verdicts {
 		config.Layers[layer] = known
 	}

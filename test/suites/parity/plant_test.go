@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/internal/testing/parity"
 	"github.com/quorate/quorate/test/harness/cluster"
@@ -71,7 +72,7 @@ func putPolicies(id, old, new string) func(context.Context, *world.World) error 
 		if err != nil {
 			return err
 		}
-		policies, _, err := cel.Policies(c, world.ControllerUser)
+		policies, _, err := generate.Policies(c, world.ControllerUser)
 		if err != nil {
 			return err
 		}

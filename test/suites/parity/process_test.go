@@ -11,6 +11,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/internal/testing/parity"
 	"github.com/quorate/quorate/manifests"
@@ -22,7 +24,7 @@ type product struct {
 	rules  *cel.Catalogue
 	crds   []*apiextensionsv1.CustomResourceDefinition
 	engine *cel.Engine
-	layers map[cel.Layer]cel.Layered
+	layers map[cel.Layer]apiserver.Layered
 }
 
 func newProduct() (*product, error) {
@@ -37,16 +39,16 @@ func newProduct() (*product, error) {
 	if p.engine, err = cel.New(p.rules, p.crds); err != nil {
 		return nil, err
 	}
-	crd, err := cel.NewCRDLayer(p.rules, p.crds)
+	crd, err := apiserver.NewCRDLayer(p.rules, p.crds)
 	if err != nil {
 		return nil, err
 	}
-	policies, _, err := cel.Policies(p.rules, world.ControllerUser)
+	policies, _, err := generate.Policies(p.rules, world.ControllerUser)
 	if err != nil {
 		return nil, err
 	}
-	vap, err := cel.NewVAPLayer(p.rules, policies)
-	p.layers = map[cel.Layer]cel.Layered{cel.LayerCRD: crd, cel.LayerWebhook: parity.Webhook(p.engine, world.ControllerUser), cel.LayerVAP: vap}
+	vap, err := apiserver.NewVAPLayer(p.rules, policies)
+	p.layers = map[cel.Layer]apiserver.Layered{cel.LayerCRD: crd, cel.LayerWebhook: parity.Webhook(p.engine, world.ControllerUser), cel.LayerVAP: vap}
 	return p, err
 }
 
@@ -55,7 +57,7 @@ func injected(c *cel.Catalogue) ([]*apiextensionsv1.CustomResourceDefinition, er
 	if err != nil {
 		return nil, err
 	}
-	return cel.Inject(c, crds)
+	return generate.Inject(c, crds)
 }
 
 // stock are all objects that are stored, by where a live read finds them: one by

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/internal/admission/components"
 )
@@ -27,14 +28,14 @@ func exemptingPolicies(identity string) ([]string, error) {
 		return nil, fmt.Errorf("load the rules: %w", err)
 	}
 	catalogue.Group = v1alpha1.Group
-	policies, _, err := cel.Policies(catalogue, identity)
+	policies, _, err := generate.Policies(catalogue, identity)
 	if err != nil {
 		return nil, fmt.Errorf("generate the policies: %w", err)
 	}
 	if catalogue, err = components.Load(); err != nil {
 		return nil, err
 	}
-	more, _, err := cel.Policies(catalogue, identity)
+	more, _, err := generate.Policies(catalogue, identity)
 	if err != nil {
 		return nil, fmt.Errorf("generate the component policies: %w", err)
 	}

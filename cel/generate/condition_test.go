@@ -1,8 +1,11 @@
-package cel
+package generate_test
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 )
 
 func TestWebhookCondition(t *testing.T) {
@@ -14,10 +17,10 @@ func TestWebhookCondition(t *testing.T) {
 		"[self].all(o, o.metadata.labels == oldSelf.x)": "object != oldObject",
 		"self.spec.size > 0":                            `request.resource.resource == "widgets"`,
 	} {
-		got, err := WebhookCondition(&Catalogue{Rules: []*Rule{
-			{Resource: "widgets", Expression: expression, Layers: []Layer{LayerWebhook}},
-			{Resource: "widgets", Expression: "self.other == oldSelf.other", Layers: []Layer{LayerVAP}},
-			{Resource: "widgets", Expression: "self.other", Layers: []Layer{LayerWebhook}, Operations: []Operation{Create}},
+		got, err := generate.WebhookCondition(&cel.Catalogue{Rules: []*cel.Rule{
+			{Resource: "widgets", Expression: expression, Layers: []cel.Layer{cel.LayerWebhook}},
+			{Resource: "widgets", Expression: "self.other == oldSelf.other", Layers: []cel.Layer{cel.LayerVAP}},
+			{Resource: "widgets", Expression: "self.other", Layers: []cel.Layer{cel.LayerWebhook}, Operations: []cel.Operation{cel.Create}},
 		}})
 		if clauses := strings.Split(got, "\n|| "); err != nil || len(clauses) != 3 || clauses[2] != want {
 			t.Errorf("%s: %v:\n%s\nwant the one clause %s", expression, err, got, want)

@@ -1,4 +1,4 @@
-package cel
+package generate
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
@@ -16,7 +17,7 @@ import (
 // by the ID that ends their message, are taken out first; others stay. A rule
 // without its CRD or node is an error (ErrNoCRD, ErrNoSchemaNode); all errors are
 // joined.
-func Inject(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*apiextensionsv1.CustomResourceDefinition, error) {
+func Inject(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*apiextensionsv1.CustomResourceDefinition, error) {
 	out := make([]*apiextensionsv1.CustomResourceDefinition, len(crds))
 	for i, crd := range crds {
 		out[i] = crd.DeepCopy()
@@ -26,7 +27,7 @@ func Inject(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*
 	}
 	var problems []error
 	for _, r := range c.Rules {
-		if r.In(LayerCRD) {
+		if r.In(cel.LayerCRD) {
 			for _, resource := range r.AppliesTo() {
 				problems = append(problems, injectRule(c.Group, resource, r, out))
 			}
@@ -38,7 +39,7 @@ func Inject(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) ([]*
 	return out, nil
 }
 
-func injectRule(group, resource string, r *Rule, crds []*apiextensionsv1.CustomResourceDefinition) error {
+func injectRule(group, resource string, r *cel.Rule, crds []*apiextensionsv1.CustomResourceDefinition) error {
 	crd, ok := crdschema.Find(group, resource, crds)
 	if !ok {
 		return fmt.Errorf("inject rule %s: %w: %s.%s", r.ID, crdschema.ErrNoCRD, resource, group)
@@ -50,14 +51,14 @@ func injectRule(group, resource string, r *Rule, crds []*apiextensionsv1.CustomR
 			problems = append(problems, noNode(r, resource, version.Name))
 			continue
 		}
-		if !injectAt(version.Schema.OpenAPIV3Schema, crdschema.Steps(r.Path), validationOf(r)) {
+		if !injectAt(version.Schema.OpenAPIV3Schema, crdschema.Steps(r.Path), r.Validation()) {
 			problems = append(problems, noNode(r, resource, version.Name))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-func noNode(r *Rule, resource, version string) error {
+func noNode(r *cel.Rule, resource, version string) error {
 	return fmt.Errorf("inject rule %s: %w: path %q in version %s of %s", r.ID, crdschema.ErrNoSchemaNode, r.Path, version, resource)
 }
 
@@ -74,17 +75,6 @@ func injectAt(node *apiextensionsv1.JSONSchemaProps, path []string, rule apiexte
 	}
 	node.Properties[path[0]] = property
 	return true
-}
-
-func validationOf(r *Rule) apiextensionsv1.ValidationRule {
-	reason := apiextensionsv1.FieldValueErrorReason(r.Reason)
-	return apiextensionsv1.ValidationRule{
-		Rule:              strings.TrimSpace(r.Expression),
-		Message:           strings.TrimSpace(r.Message),
-		MessageExpression: strings.TrimSpace(r.MessageExpression),
-		Reason:            &reason,
-		FieldPath:         r.FieldPath,
-	}
 }
 
 // dropInjected takes injected rules out of a schema and all below it: a rule's

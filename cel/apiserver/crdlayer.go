@@ -1,11 +1,12 @@
-package cel
+// Package apiserver judges requests with the API server's own code for CRD rules and ValidatingAdmissionPolicies, without a server.
+// The policy tools and the tests compare the engine with it.
+package apiserver
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -16,6 +17,7 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/common"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
@@ -24,12 +26,12 @@ import (
 type Layered interface {
 	// Judge gives the layer's verdict. What the layer is not asked about, it
 	// allows.
-	Judge(ctx context.Context, r *Request) Verdict
+	Judge(ctx context.Context, r *cel.Request) cel.Verdict
 }
 
 // crdLayer is the API server's own validator of CRD rules, as it comes.
 type crdLayer struct {
-	order map[string]int
+	order cel.Order
 	// schemas are by resource, then apiVersion.
 	schemas map[string]map[string]compiledSchema
 }
@@ -46,8 +48,8 @@ type ruleName struct{ text, id string }
 
 // NewCRDLayer judges by the rules in the (generated) CRDs, with the API server's
 // validator and its ratcheting. The catalogue gives the findings their order.
-func NewCRDLayer(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (Layered, error) {
-	layer := &crdLayer{order: orderOf(c), schemas: map[string]map[string]compiledSchema{}}
+func NewCRDLayer(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (Layered, error) {
+	layer := &crdLayer{order: c.Order(), schemas: map[string]map[string]compiledSchema{}}
 	for _, crd := range crds {
 		versions := map[string]compiledSchema{}
 		for _, version := range crd.Spec.Versions {
@@ -77,46 +79,26 @@ func compileSchema(version apiextensionsv1.CustomResourceDefinitionVersion) (com
 	return compiled, nil
 }
 
-func orderOf(c *Catalogue) map[string]int {
-	order := make(map[string]int, len(c.Rules))
-	for i, r := range c.Rules {
-		order[r.ID] = i
-	}
-	return order
-}
-
-func (l *crdLayer) Judge(ctx context.Context, r *Request) Verdict {
+func (l *crdLayer) Judge(ctx context.Context, r *cel.Request) cel.Verdict {
 	apiVersion, _ := r.Object["apiVersion"].(string) // a deletion has no object
 	schema, ok := l.schemas[r.Resource][apiVersion]
 	if !ok || schema.validator == nil {
-		return VerdictOf(nil)
+		return cel.VerdictOf(nil)
 	}
 	var old any
 	var options []schemacel.Option
-	if r.Operation == Update {
+	if r.Operation == cel.Update {
 		old = r.OldObject
 		correlated := common.NewCorrelatedObject(r.Object, old, &model.Structural{Structural: schema.structural})
 		options = append(options, schemacel.WithRatcheting(correlated))
 	}
 	errs, _ := schema.validator.Validate(ctx, nil, schema.structural, r.Object, old, celconfig.RuntimeCELCostBudget, options...)
-	var findings []Finding
+	var findings []cel.Finding
 	for _, err := range errs {
 		findings = append(findings, schema.finding(err))
 	}
-	inOrder(l.order, findings)
-	return VerdictOf(findings)
-}
-
-// inOrder sorts findings by rule, as the validator visits properties in random
-// order. Rules that the catalogue does not have come last.
-func inOrder(order map[string]int, findings []Finding) {
-	place := func(f Finding) int {
-		if i, ok := order[f.Rule]; ok {
-			return i
-		}
-		return len(order)
-	}
-	slices.SortStableFunc(findings, func(a, b Finding) int { return place(a) - place(b) })
+	l.order.Sort(findings) // The validator visits properties in random order.
+	return cel.VerdictOf(findings)
 }
 
 // The validator says in text alone what became of a rule. A failed one has a
@@ -143,20 +125,20 @@ func CutRuleError(detail string) (cause, rule string, failed bool) {
 	return "", "", false
 }
 
-func (s compiledSchema) finding(err *field.Error) Finding {
-	f := Finding{Outcome: Deny, Message: err.Detail, Field: err.Field, Reason: string(err.Type)}
+func (s compiledSchema) finding(err *field.Error) cel.Finding {
+	f := cel.Finding{Outcome: cel.Deny, Message: err.Detail, Field: err.Field, Reason: string(err.Type)}
 	if f.Field == "<nil>" {
 		f.Field = ""
 	}
 	for _, name := range s.names {
 		for _, sentence := range ruleErrorSentences {
 			if cause, ok := strings.CutSuffix(err.Detail, sentence+name.text); ok {
-				return Finding{Rule: name.id, Outcome: RuleError, Message: unquote(cause), Field: f.Field}
+				return cel.Finding{Rule: name.id, Outcome: cel.RuleError, Message: unquote(cause), Field: f.Field}
 			}
 		}
 	}
 	if notRun.MatchString(err.Detail) {
-		return Finding{Rule: EngineRule, Outcome: RuleError, Message: err.Detail, Field: f.Field}
+		return cel.Finding{Rule: cel.EngineRule, Outcome: cel.RuleError, Message: err.Detail, Field: f.Field}
 	}
 	f.Rule = s.ruleBehind(err.Detail)
 	return f

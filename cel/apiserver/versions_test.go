@@ -1,4 +1,4 @@
-package cel
+package apiserver
 
 import (
 	"errors"
@@ -8,7 +8,10 @@ import (
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // releasesOfEtcd are all from 3.5.19 to the newest 3.7.
@@ -69,29 +72,29 @@ func TestEveryPairOfReleases(t *testing.T) {
 	}
 }
 
-func wantRule(t *testing.T, what string, v Verdict, want string) {
+func wantRule(t *testing.T, what string, v cel.Verdict, want string) {
 	t.Helper()
 	if want == "" && len(v.Findings) == 0 {
 		return
 	}
-	if len(v.Findings) != 1 || v.Findings[0].Rule != want || v.Findings[0].Outcome != Deny || !strings.HasSuffix(v.Findings[0].Message, " ("+want+")") {
+	if len(v.Findings) != 1 || v.Findings[0].Rule != want || v.Findings[0].Outcome != cel.Deny || !strings.HasSuffix(v.Findings[0].Message, " ("+want+")") {
 		t.Errorf("%s: got %+v, want a denial by %q", what, v.Findings, want)
 	}
 }
 
 // realLayers are the product's rules in each layer.
-func realLayers(t *testing.T) map[Layer]Layered {
+func realLayers(t *testing.T) map[cel.Layer]Layered {
 	t.Helper()
-	c, crds := realRules(t)
+	c, crds := ruletest.RealRules(t)
 	crd, err := NewCRDLayer(c, crds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	engine, err := New(c, crds)
+	engine, err := cel.New(c, crds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	policies, _, err := Policies(c, "system:serviceaccount:default:controller")
+	policies, _, err := generate.Policies(c, "system:serviceaccount:default:controller")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,16 +102,16 @@ func realLayers(t *testing.T) map[Layer]Layered {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return map[Layer]Layered{LayerCRD: crd, LayerWebhook: engine, LayerVAP: vap}
+	return map[cel.Layer]Layered{cel.LayerCRD: crd, cel.LayerWebhook: engine, cel.LayerVAP: vap}
 }
 
-func etcdUpdate(old, next, status map[string]any) *Request {
+func etcdUpdate(old, next, status map[string]any) *cel.Request {
 	object := func(etcd map[string]any) map[string]any {
 		return map[string]any{
 			"apiVersion": "quorate.dev/v1alpha1", "kind": "Etcd", "metadata": map[string]any{"name": "main", "namespace": "ns", "resourceVersion": "7"},
 			"spec": map[string]any{"replicas": int64(1), "etcd": etcd}, "status": status,
 		}
 	}
-	return &Request{Operation: Update, Resource: "etcds", Namespace: "ns", Name: "main", Object: object(next), OldObject: object(old),
+	return &cel.Request{Operation: cel.Update, Resource: "etcds", Namespace: "ns", Name: "main", Object: object(next), OldObject: object(old),
 		User: authenticationv1.UserInfo{Username: "alice@example.com"}}
 }

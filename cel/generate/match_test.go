@@ -1,14 +1,17 @@
-package cel
+package generate_test
 
 import (
 	"testing"
 	"testing/fstest"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 )
 
 func TestBuiltInWebhookMatch(t *testing.T) {
-	c, err := Load(fstest.MapFS{
+	c, err := cel.Load(fstest.MapFS{
 		"policy.yaml": {Data: []byte("match: {labels: {app: shop, shard: '*'}, conditions: [{name: always, expression: 'true'}],\n" +
 			"  resources: {v1/nodes: {conditions: [{name: never, expression: 'false'}]}}}")},
 		"a.yaml": {Data: []byte("{id: a, resources: [v1/pods, v1/nodes], operations: [DELETE], layers: [webhook], live: {all: {resource: v1/pods}}, expression: 'live.all == []'}")},
@@ -26,7 +29,7 @@ func TestBuiltInWebhookMatch(t *testing.T) {
 - expression: request.userInfo.username != 'robot'
   name: not-the-controller
 `
-	for target, want := range map[WebhookTarget]string{
+	for target, want := range map[generate.WebhookTarget]string{
 		{}: common + `- expression: |-
     request.resource.resource in ['pods'] && request.operation in ['DELETE']
     || request.resource.resource in ['pods'] && request.operation in ['UPDATE'] && request.?subResource.orValue('') == '' && !(
@@ -47,11 +50,11 @@ rules: [{apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [n
 objectSelector: {}
 rules: [{apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets/scale], scope: Namespaced}]`,
 	} {
-		match, err := BuiltInWebhookMatch(c, target, "robot")
+		match, err := generate.BuiltInWebhookMatch(c, target, "robot")
 		if err != nil {
 			t.Fatal(err)
 		}
-		var wanted WebhookMatch
+		var wanted generate.WebhookMatch
 		if err := yaml.UnmarshalStrict([]byte(want), &wanted); err != nil {
 			t.Fatal(err)
 		}

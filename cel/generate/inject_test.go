@@ -1,4 +1,4 @@
-package cel
+package generate_test
 
 import (
 	"errors"
@@ -7,7 +7,9 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // messagesAt lists the messages of a node's rules, the node found by its path.
@@ -24,16 +26,16 @@ func messagesAt(crd *apiextensionsv1.CustomResourceDefinition, at string) []stri
 }
 
 func TestInjectWritesEachRuleAtItsNode(t *testing.T) {
-	b := widgetRule("b-rule", "spec.inner", " self.value > 0 // why\n")
+	b := ruletest.WidgetRule("b-rule", "spec.inner", " self.value > 0 // why\n")
 	b.MessageExpression, b.FieldPath, b.Reason = "\n'no %d (b-rule)'.format([self.value])\n", ".value", "FieldValueInvalid"
-	hidden := gate(widgetRule("gate-rule", "spec", "true"))
-	c := widgetRules(widgetRule("c-rule", "", "true"), b, hidden, widgetRule("a-rule", "", "self == oldSelf"))
-	original := newWidgetCRD(t)
-	injected, err := Inject(c, []*apiextensionsv1.CustomResourceDefinition{original})
+	hidden := ruletest.Gate(ruletest.WidgetRule("gate-rule", "spec", "true"))
+	c := ruletest.WidgetRules(ruletest.WidgetRule("c-rule", "", "true"), b, hidden, ruletest.WidgetRule("a-rule", "", "self == oldSelf"))
+	original := ruletest.WidgetCRD(t)
+	injected, err := generate.Inject(c, []*apiextensionsv1.CustomResourceDefinition{original})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !reflect.DeepEqual(original, newWidgetCRD(t)) {
+	if !reflect.DeepEqual(original, ruletest.WidgetCRD(t)) {
 		t.Error("the CRD that was given has changed")
 	}
 	want := []string{"thirteen is not ours to allow", "Refused by a-rule. Do otherwise. (a-rule)", "Refused by c-rule. Do otherwise. (c-rule)"}
@@ -55,18 +57,18 @@ func TestInjectWritesEachRuleAtItsNode(t *testing.T) {
 }
 
 func TestInjectReplacesWhatItInjected(t *testing.T) {
-	crds := []*apiextensionsv1.CustomResourceDefinition{newWidgetCRD(t)}
-	before := widgetRules(widgetRule("moved", "spec", "self.size > 0"), widgetRule("gone", "spec.parts", "true"), widgetRule("single", "", "true"))
-	first, err := Inject(before, crds)
+	crds := []*apiextensionsv1.CustomResourceDefinition{ruletest.WidgetCRD(t)}
+	before := ruletest.WidgetRules(ruletest.WidgetRule("moved", "spec", "self.size > 0"), ruletest.WidgetRule("gone", "spec.parts", "true"), ruletest.WidgetRule("single", "", "true"))
+	first, err := generate.Inject(before, crds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	after := widgetRules(widgetRule("moved", "spec.inner", "self.value > 0"))
-	second, err := Inject(after, first)
+	after := ruletest.WidgetRules(ruletest.WidgetRule("moved", "spec.inner", "self.value > 0"))
+	second, err := generate.Inject(after, first)
 	if err != nil {
 		t.Fatal(err)
 	}
-	fresh, err := Inject(after, crds)
+	fresh, err := generate.Inject(after, crds)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,14 +78,14 @@ func TestInjectReplacesWhatItInjected(t *testing.T) {
 }
 
 func TestInjectNamesRuleAndPath(t *testing.T) {
-	namesake := newWidgetCRD(t)
+	namesake := ruletest.WidgetCRD(t)
 	namesake.Spec.Group = "example.org"
-	crd := newWidgetCRD(t)
+	crd := ruletest.WidgetCRD(t)
 	crd.Spec.Versions = append(crd.Spec.Versions, apiextensionsv1.CustomResourceDefinitionVersion{Name: "v2"})
-	stray := widgetRule("stray", "", "true")
+	stray := ruletest.WidgetRule("stray", "", "true")
 	stray.Resource = "gadgets"
-	_, err := Inject(widgetRules(widgetRule("lost", "spec.outer.value", "true"), stray), []*apiextensionsv1.CustomResourceDefinition{namesake, crd})
-	wantText(t, errorText(err), lines(
+	_, err := generate.Inject(ruletest.WidgetRules(ruletest.WidgetRule("lost", "spec.outer.value", "true"), stray), []*apiextensionsv1.CustomResourceDefinition{namesake, crd})
+	ruletest.WantText(t, ruletest.ErrorText(err), ruletest.Lines(
 		"inject rule stray: no such CustomResourceDefinition: gadgets.example.com",
 		`inject rule lost: no such schema node: path "spec.outer.value" in version v1 of widgets`,
 		`inject rule lost: no such schema node: path "spec.outer.value" in version v2 of widgets`))

@@ -1,4 +1,4 @@
-package cel
+package generate
 
 import (
 	"errors"
@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/cel-go/common/types"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
 	"k8s.io/utils/ptr"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
 	"github.com/quorate/quorate/cel/internal/expr"
 )
@@ -28,18 +31,18 @@ import (
 //
 // A rule without the CRD layer is taken as it is: its nodes are null where absent.
 type clause struct {
-	rule                *Rule
+	rule                *cel.Rule
 	node                nodeNames
 	expression, message string
 	transition, exempt  bool
-	operations          []Operation
+	operations          []cel.Operation
 	subresources        []string
 	usesOld             bool
 	// named are the rule's own variables, as the policy has them.
 	named []admissionregistrationv1.Variable
 }
 
-func newClause(r *Rule) (clause, error) {
+func newClause(r *cel.Rule) (clause, error) {
 	node, err := nodeOf(r.Path)
 	if err != nil {
 		return clause{}, err
@@ -48,17 +51,17 @@ func newClause(r *Rule) (clause, error) {
 	prefix := strings.ReplaceAll(r.ID, "-", "_") + "__"
 	expression, errExpression := translate(expr.PrefixVariables(r.Expression, prefix), node)
 	message, errMessage := translate(expr.PrefixVariables(r.MessageExpression, prefix), node)
-	if err := errors.Join(errExpression, errMessage, r.policyProblem()); err != nil {
+	if err := errors.Join(errExpression, errMessage, policyProblem(r)); err != nil {
 		return clause{}, err
 	}
-	inExpression, inMessage := r.Mentions(expr.OldSelf), expr.Mentions(r.usesOf(r.MessageExpression), expr.OldSelf)
+	inExpression, inMessage := r.Mentions(expr.OldSelf), expr.Mentions(r.UsesOf(r.MessageExpression), expr.OldSelf)
 	c := clause{
 		rule: r, node: node, expression: expression, message: message,
-		transition: r.In(LayerCRD) && inExpression, exempt: r.Binds == BindsAllButController,
+		transition: r.In(cel.LayerCRD) && inExpression, exempt: r.Binds == cel.BindsAllButController,
 		operations: r.RunsOn(), subresources: slices.DeleteFunc(slices.Clone(r.RunsFor()), isScale),
-		usesOld: r.In(LayerCRD) || inExpression || inMessage,
+		usesOld: r.In(cel.LayerCRD) || inExpression || inMessage,
 	}
-	for _, v := range r.variablesOf(r.Expression, r.MessageExpression) {
+	for _, v := range r.VariablesOf(r.Expression, r.MessageExpression) {
 		translated, err := translate(expr.PrefixVariables(v.Expression, prefix), node)
 		if err != nil {
 			return clause{}, fmt.Errorf("variable %s: %w", v.Name, err)
@@ -67,11 +70,11 @@ func newClause(r *Rule) (clause, error) {
 	}
 	switch {
 	case c.transition:
-		c.operations = []Operation{Update}
-	case r.In(LayerCRD) && inMessage:
+		c.operations = []cel.Operation{cel.Update}
+	case r.In(cel.LayerCRD) && inMessage:
 		return clause{}, errors.New("messageExpression uses oldSelf but expression does not: a CRD provides oldSelf only if expression uses it")
-	case r.In(LayerCRD):
-		c.operations = []Operation{Create, Update}
+	case r.In(cel.LayerCRD):
+		c.operations = []cel.Operation{cel.Create, cel.Update}
 	}
 	return c, nil
 }
@@ -85,25 +88,25 @@ func translate(expression string, node nodeNames) (string, error) {
 
 // policyProblem says what keeps the rule out of any policy. Its expressions can
 // be parsed.
-func (r *Rule) policyProblem() error {
+func policyProblem(r *cel.Rule) error {
 	if slices.ContainsFunc(r.Subresources, isScale) {
 		return fmt.Errorf("subresource scale: %w", ErrNotForPolicy)
 	}
 	for _, expression := range []string{r.Expression, r.MessageExpression} {
-		for _, name := range []string{expr.Live, factsVar, nowVar, reservationsVar} {
-			if expr.MentionsFree(r.usesOf(expression), name) {
+		for _, name := range []string{expr.Live, cel.FactsVar, cel.NowVar, cel.ReservationsVar} {
+			if expr.MentionsFree(r.UsesOf(expression), name) {
 				return fmt.Errorf("variable %s: %w", name, ErrNotForPolicy)
 			}
 		}
 	}
-	return r.variablesProblem()
+	return variablesProblem(r)
 }
 
-func isScale(subresource string) bool { return subresource == Scale }
+func isScale(subresource string) bool { return subresource == cel.Scale }
 
 func (c clause) policy(resource string) string {
 	name := policyPrefix + resource
-	if slices.Equal(c.subresources, []string{Status}) {
+	if slices.Equal(c.subresources, []string{cel.Status}) {
 		name += statusSuffix
 	}
 	if c.exempt {
@@ -112,7 +115,7 @@ func (c clause) policy(resource string) string {
 	return name
 }
 
-func (c clause) validation(operations []Operation, subresources []string) admissionregistrationv1.Validation {
+func (c clause) validation(operations []cel.Operation, subresources []string) admissionregistrationv1.Validation {
 	return admissionregistrationv1.Validation{
 		Expression:        c.guarded(operations, subresources),
 		Message:           strings.TrimSpace(c.rule.Message),
@@ -131,7 +134,7 @@ func (c clause) reason() metav1.StatusReason {
 
 // guarded puts the expression behind what must hold before it is judged. The
 // last parenthesis has a line of its own, since a comment may end the expression.
-func (c clause) guarded(operations []Operation, subresources []string) string {
+func (c clause) guarded(operations []cel.Operation, subresources []string) string {
 	guards := c.guards(operations, subresources)
 	if len(guards) == 0 && !c.ratchets() {
 		return c.expression
@@ -144,16 +147,16 @@ func (c clause) guarded(operations []Operation, subresources []string) string {
 }
 
 func (c clause) ratchets() bool {
-	return c.rule.In(LayerCRD) && !c.transition && !c.node.root()
+	return c.rule.In(cel.LayerCRD) && !c.transition && !c.node.root()
 }
 
-func (c clause) guards(operations []Operation, subresources []string) []string {
+func (c clause) guards(operations []cel.Operation, subresources []string) []string {
 	var out []string
-	if !c.rule.In(LayerCRD) {
+	if !c.rule.In(cel.LayerCRD) {
 		out = append(out, narrower("request.operation", operations, c.operations)...)
 		return append(out, narrower(subresourceVar, subresources, c.subresources)...)
 	}
-	if !c.node.root() || slices.Contains(operations, Delete) {
+	if !c.node.root() || slices.Contains(operations, cel.Delete) {
 		out = append(out, c.node.self()+" == null")
 	}
 	if c.transition {
@@ -235,4 +238,25 @@ func (n nodeNames) variable(of string) admissionregistrationv1.Variable {
 		Name:       name,
 		Expression: of + ".?" + strings.Join(n.path, ".?") + ".orValue(null)",
 	}
+}
+
+// variablesProblem says why a policy would give the rule's variables another meaning than the webhook does.
+func variablesProblem(r *cel.Rule) error {
+	if len(r.Variables) == 0 {
+		return nil
+	}
+	if expr.MentionsFree(r.UsesOf(r.MessageExpression), admissioncel.AuthorizerVarName) {
+		return fmt.Errorf("a message that reads the authorizer, also through a variable: %w", ErrNotForPolicy)
+	}
+	valueTypes, err := r.VariableTypes()
+	if err != nil {
+		return err
+	}
+	// A policy's variable has no optional type, so has() would find no field in it.
+	isOptional := func(t *types.Type) bool { return t.TypeName() == types.OptionalType.TypeName() }
+	if i := slices.IndexFunc(valueTypes, isOptional); i >= 0 {
+		return fmt.Errorf("variables[%d] (%s): an optional value is %w; end the expression with orValue()",
+			i, r.Variables[i].Name, ErrNotForPolicy)
+	}
+	return nil
 }

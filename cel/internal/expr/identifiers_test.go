@@ -1,9 +1,10 @@
-package cel
+package expr_test
 
 import (
 	"testing"
 
 	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 func TestRename(t *testing.T) {
@@ -53,8 +54,8 @@ func TestRenameRefusesWhatWouldChangeTheMeaning(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := expr.Rename(c.expression, "object", "variables.oldSpec")
-			wantText(t, errorText(err), c.want)
-			wantText(t, got, "")
+			ruletest.WantText(t, ruletest.ErrorText(err), c.want)
+			ruletest.WantText(t, got, "")
 		})
 	}
 	if _, err := expr.Rename("self.", "object", "oldObject"); err == nil {

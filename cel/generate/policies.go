@@ -1,4 +1,6 @@
-package cel
+// Package generate writes a catalogue's rules in the forms that the API server runs: validation rules in CRDs,
+// ValidatingAdmissionPolicies, and the match conditions of webhooks.
+package generate
 
 import (
 	"errors"
@@ -12,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/resources"
 )
 
@@ -32,11 +35,11 @@ const (
 // controller, which is known by its exact user name. A policy matches no more
 // operations and subresources than its rules need, and never scale requests. All
 // errors are joined; see ErrNotForPolicy.
-func Policies(c *Catalogue, controller string) ([]*admissionregistrationv1.ValidatingAdmissionPolicy, []*admissionregistrationv1.ValidatingAdmissionPolicyBinding, error) {
+func Policies(c *cel.Catalogue, controller string) ([]*admissionregistrationv1.ValidatingAdmissionPolicy, []*admissionregistrationv1.ValidatingAdmissionPolicyBinding, error) {
 	drafts := map[string]*draft{}
 	var problems []error
 	for _, r := range c.Rules {
-		if !r.In(LayerVAP) {
+		if !r.In(cel.LayerVAP) {
 			continue
 		}
 		clause, err := newClause(r)
@@ -79,7 +82,7 @@ func render(drafts map[string]*draft, controller string) (policies []*admissionr
 type draft struct {
 	name     string
 	resource schema.GroupVersionResource
-	limits   *Match
+	limits   *cel.Match
 	clauses  []clause
 }
 
@@ -87,7 +90,7 @@ func (d *draft) render(controller string) *admissionregistrationv1.ValidatingAdm
 	spec := admissionregistrationv1.ValidatingAdmissionPolicySpec{
 		FailurePolicy:    ptr.To(admissionregistrationv1.Fail),
 		MatchConstraints: d.match(),
-		MatchConditions:  d.limits.conditions(),
+		MatchConditions:  conditionsOf(d.limits),
 		Variables:        d.variables(),
 	}
 	if d.clauses[0].exempt {
@@ -125,14 +128,14 @@ func (d *draft) match() *admissionregistrationv1.MatchResources {
 	}
 }
 
-func (d *draft) operations() []Operation {
-	return inAnyClause([]Operation{Create, Update, Delete}, func(c clause, op Operation) bool {
+func (d *draft) operations() []cel.Operation {
+	return inAnyClause([]cel.Operation{cel.Create, cel.Update, cel.Delete}, func(c clause, op cel.Operation) bool {
 		return slices.Contains(c.operations, op)
 	}, d.clauses)
 }
 
 func (d *draft) subresources() []string {
-	return inAnyClause([]string{Main, Status, Resize}, func(c clause, s string) bool {
+	return inAnyClause([]string{cel.Main, cel.Status, cel.Resize}, func(c clause, s string) bool {
 		return slices.Contains(c.subresources, s)
 	}, d.clauses)
 }
@@ -168,7 +171,7 @@ func (d *draft) binding() *admissionregistrationv1.ValidatingAdmissionPolicyBind
 			ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny},
 		},
 	}
-	if selector := d.limits.objectSelector(); selector != nil {
+	if selector := objectSelector(d.limits); selector != nil {
 		b.Spec.MatchResources = &admissionregistrationv1.MatchResources{ObjectSelector: selector}
 	}
 	return b

@@ -1,4 +1,4 @@
-package cel
+package generate
 
 import (
 	"cmp"
@@ -12,42 +12,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/resources"
 )
-
-// Match limits the requests that the API server applies a catalogue's rules to. Rules on built-in
-// resources need one, or they would apply to everybody's objects.
-type Match struct {
-	// Labels are the labels that an object must have. The value "*" stands for any value.
-	Labels map[string]string `json:"labels,omitempty"`
-	// Conditions must all be true. They see object, oldObject and request.
-	Conditions []admissionregistrationv1.MatchCondition `json:"conditions,omitempty"`
-	// Resources has the matches of resources whose objects cannot have Labels, such as v1/nodes. Their labels replace
-	// Labels, and their conditions are added to Conditions.
-	Resources map[string]Match `json:"resources,omitempty"`
-}
-
-// For returns the match of one resource.
-func (m *Match) For(resource string) *Match {
-	if !m.setsApart(resource) {
-		return m
-	}
-	own := m.Resources[resource]
-	return &Match{Labels: own.Labels, Conditions: slices.Concat(m.Conditions, own.Conditions)}
-}
-
-func (m *Match) setsApart(resource string) bool {
-	if m == nil {
-		return false
-	}
-	_, ok := m.Resources[resource]
-	return ok
-}
 
 const anyValue = "*"
 
 // objectSelector returns nil if every object matches.
-func (m *Match) objectSelector() *metav1.LabelSelector {
+func objectSelector(m *cel.Match) *metav1.LabelSelector {
 	if m == nil || len(m.Labels) == 0 {
 		return nil
 	}
@@ -64,9 +36,9 @@ func (m *Match) objectSelector() *metav1.LabelSelector {
 
 // scaleCondition does the work of objectSelector for a Scale. A Scale has no labels, but its
 // status has the selector of its parent's pods.
-func (m *Match) scaleCondition() admissionregistrationv1.MatchCondition {
+func scaleCondition(m *cel.Match) admissionregistrationv1.MatchCondition {
 	var wanted []string
-	if selector := m.objectSelector(); selector != nil {
+	if selector := objectSelector(m); selector != nil {
 		for _, key := range slices.Sorted(maps.Keys(selector.MatchLabels)) {
 			wanted = append(wanted, literal(key+"="+selector.MatchLabels[key]))
 		}
@@ -77,7 +49,7 @@ func (m *Match) scaleCondition() admissionregistrationv1.MatchCondition {
 	}
 }
 
-func (m *Match) conditions() []admissionregistrationv1.MatchCondition {
+func conditionsOf(m *cel.Match) []admissionregistrationv1.MatchCondition {
 	if m == nil {
 		return nil
 	}
@@ -103,9 +75,9 @@ type WebhookTarget struct {
 	IsScale bool
 }
 
-func (m *Match) targetOf(resource, subresource string) WebhookTarget {
-	target := WebhookTarget{IsScale: subresource == Scale}
-	if m.setsApart(resource) {
+func targetOf(m *cel.Match, resource, subresource string) WebhookTarget {
+	target := WebhookTarget{IsScale: subresource == cel.Scale}
+	if m.SetsApart(resource) {
 		target.Resource = resource
 	}
 	return target
@@ -115,23 +87,23 @@ func (m *Match) targetOf(resource, subresource string) WebhookTarget {
 //
 // A request for an object is sent only if a rule reads the live state for it or objects to it.
 // Every other request is therefore admitted while the webhook is down.
-func BuiltInWebhookMatch(c *Catalogue, target WebhookTarget, controller string) (WebhookMatch, error) {
+func BuiltInWebhookMatch(c *cel.Catalogue, target WebhookTarget, controller string) (WebhookMatch, error) {
 	type endpoint struct{ resource, subresource string }
-	operations := map[endpoint][]Operation{}
+	operations := map[endpoint][]cel.Operation{}
 	var clauses []string
 	for _, r := range c.Rules {
 		for _, subresource := range r.RunsFor() {
 			sent := slices.DeleteFunc(slices.Clone(r.AppliesTo()), func(resource string) bool {
-				return !resources.IsBuiltIn(resource) || c.Match.targetOf(resource, subresource) != target
+				return !resources.IsBuiltIn(resource) || targetOf(c.Match, resource, subresource) != target
 			})
-			if !r.In(LayerWebhook) || len(sent) == 0 {
+			if !r.In(cel.LayerWebhook) || len(sent) == 0 {
 				continue
 			}
 			for _, resource := range sent {
 				at := endpoint{resource, subresource}
 				operations[at] = append(operations[at], r.RunsOn()...)
 			}
-			clause, err := r.couldObject(sent, subresource)
+			clause, err := couldObject(r, sent, subresource)
 			if err != nil {
 				return WebhookMatch{}, fmt.Errorf("rule %s: %w", r.ID, err)
 			}
@@ -141,7 +113,7 @@ func BuiltInWebhookMatch(c *Catalogue, target WebhookTarget, controller string) 
 		}
 	}
 	match := c.Match.For(target.Resource)
-	m := WebhookMatch{ObjectSelector: &metav1.LabelSelector{}, MatchConditions: append(match.conditions(), notTheController(controller))}
+	m := WebhookMatch{ObjectSelector: &metav1.LabelSelector{}, MatchConditions: append(conditionsOf(match), notTheController(controller))}
 	byName := func(a, b endpoint) int {
 		return cmp.Or(cmp.Compare(a.resource, b.resource), cmp.Compare(a.subresource, b.subresource))
 	}
@@ -149,10 +121,10 @@ func BuiltInWebhookMatch(c *Catalogue, target WebhookTarget, controller string) 
 		m.Rules = append(m.Rules, ruleWithOperations(at.resource, at.subresource, operations[at]))
 	}
 	if target.IsScale {
-		m.MatchConditions = append(m.MatchConditions, match.scaleCondition())
+		m.MatchConditions = append(m.MatchConditions, scaleCondition(match))
 		return m, nil
 	}
-	if selector := match.objectSelector(); selector != nil {
+	if selector := objectSelector(match); selector != nil {
 		m.ObjectSelector = selector
 	}
 	if len(clauses) > 0 {
@@ -161,7 +133,7 @@ func BuiltInWebhookMatch(c *Catalogue, target WebhookTarget, controller string) 
 	return m, nil
 }
 
-func ruleWithOperations(resource, subresource string, operations []Operation) admissionregistrationv1.RuleWithOperations {
+func ruleWithOperations(resource, subresource string, operations []cel.Operation) admissionregistrationv1.RuleWithOperations {
 	gvr := resources.Resolve(resource, schema.GroupVersion{})
 	rule := admissionregistrationv1.RuleWithOperations{Rule: admissionregistrationv1.Rule{
 		APIGroups: []string{gvr.Group}, APIVersions: []string{gvr.Version}, Resources: []string{path.Join(gvr.Resource, subresource)},
@@ -178,7 +150,7 @@ func ruleWithOperations(resource, subresource string, operations []Operation) ad
 }
 
 // couldObject returns an expression that is true for every request for these resources that the rule objects to.
-func (r *Rule) couldObject(of []string, subresource string) (string, error) {
+func couldObject(r *cel.Rule, of []string, subresource string) (string, error) {
 	var resources, operations []string
 	for _, resource := range of {
 		resources = append(resources, literal(path.Base(resource)))
@@ -187,7 +159,7 @@ func (r *Rule) couldObject(of []string, subresource string) (string, error) {
 		operations = append(operations, literal(string(op)))
 	}
 	applies := fmt.Sprintf("request.resource.resource in [%s] && request.operation in [%s]", strings.Join(resources, ", "), strings.Join(operations, ", "))
-	if slices.Contains(r.RunsOn(), Update) { // No other operation has subresources.
+	if slices.Contains(r.RunsOn(), cel.Update) { // No other operation has subresources.
 		applies += fmt.Sprintf(" && %s == %s", subresourceVar, literal(subresource))
 	}
 	if len(r.Live) > 0 || len(r.Variables) > 0 || r.Path != "" { // a match condition has neither live reads nor variables

@@ -1,4 +1,4 @@
-package cel
+package generate
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/cel-go/common/operators"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/resources"
 )
@@ -19,13 +20,13 @@ import (
 //
 // A rule over oldSelf must allow an update that changes nothing, since it is not asked about one.
 // Quorate's own rules must also allow an update that changes only spec.deletionProtection.
-func WebhookCondition(c *Catalogue) (string, error) {
+func WebhookCondition(c *cel.Catalogue) (string, error) {
 	var clauses []string
 	for _, r := range c.Rules {
-		if !r.In(LayerWebhook) || !r.covers(Update, Main) || resources.IsBuiltIn(r.AppliesTo()[0]) {
+		if !r.In(cel.LayerWebhook) || !r.Covers(cel.Update, cel.Main) || resources.IsBuiltIn(r.AppliesTo()[0]) {
 			continue
 		}
-		more, err := r.updateClauses()
+		more, err := updateClauses(r)
 		if err != nil {
 			return "", fmt.Errorf("rule %s: %w", r.ID, err)
 		}
@@ -48,13 +49,13 @@ const differsBeyondProtection = `[object, oldObject].exists(o, ` +
 	`o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))`
 
 // updateClauses returns expressions of which one is true if the rule could refuse an update.
-func (r *Rule) updateClauses() (clauses []string, _ error) {
+func updateClauses(r *cel.Rule) (clauses []string, _ error) {
 	if _, err := expr.Parse(r.Expression); err != nil {
 		return nil, err
 	}
 	// Such a rule refuses an object that is invalid already, whatever the update changes. Only
 	// a CRD rule on a node that is unchanged lets it pass.
-	if !r.Mentions(expr.OldSelf) && (!r.In(LayerCRD) || r.Path == "") {
+	if !r.Mentions(expr.OldSelf) && (!r.In(cel.LayerCRD) || r.Path == "") {
 		for _, resource := range r.AppliesTo() {
 			clauses = append(clauses, fmt.Sprintf("request.resource.resource == %q", resource))
 		}

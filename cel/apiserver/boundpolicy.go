@@ -1,4 +1,4 @@
-package cel
+package apiserver
 
 import (
 	"cmp"
@@ -28,6 +28,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/ptr"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
 )
 
@@ -83,7 +84,7 @@ func defaultSelectors(m *admissionregistrationv1.MatchResources) {
 // PolicyInput is a request with what a policy reads from the cluster.
 type PolicyInput struct {
 	// Request has the objects as they are sent. For the scale subresource those are Scales.
-	Request  *Request
+	Request  *cel.Request
 	Resource schema.GroupVersionResource
 	// Objects are searched for parameters and for the request's Namespace. A parameter without a
 	// namespace is found from any namespace.
@@ -92,14 +93,14 @@ type PolicyInput struct {
 
 // Judge returns all denials, each with the policy's name as its rule. The messages of bindings with
 // the action Warn or Audit are the warnings. applied is false if the policy does not match the request.
-func (b *BoundPolicy) Judge(ctx context.Context, in PolicyInput) (_ Verdict, applied bool) {
+func (b *BoundPolicy) Judge(ctx context.Context, in PolicyInput) (_ cel.Verdict, applied bool) {
 	run := &policyRun{BoundPolicy: b, in: in}
 	if err := run.dispatch(func(binding *admissionregistrationv1.ValidatingAdmissionPolicyBinding, param runtime.Object, namespace *corev1.Namespace) {
 		run.record(binding, b.validator.Validate(ctx, in.Resource, run.attributes, param, namespace, celconfig.RuntimeCELCostBudget, in.Request.Authorizer))
 	}); err != nil {
 		run.misconfigured("policy", err)
 	}
-	v := VerdictOf(run.findings)
+	v := cel.VerdictOf(run.findings)
 	v.Warnings, v.AuditAnnotations = run.warnings, run.annotations
 	return v, run.applied
 }
@@ -128,7 +129,7 @@ type policyRun struct {
 	attributes *admission.VersionedAttributes
 
 	matched, applied bool
-	findings         []Finding
+	findings         []cel.Finding
 	warnings         []string
 	annotations      map[string]string
 }
@@ -136,9 +137,9 @@ type policyRun struct {
 // dispatch calls evaluate for each parameter of each binding that selects the request.
 func (p *policyRun) dispatch(evaluate func(*admissionregistrationv1.ValidatingAdmissionPolicyBinding, runtime.Object, *corev1.Namespace)) (err error) {
 	r := p.in.Request
-	kind := kindOfEither(object(r.Object), object(r.OldObject))
-	attributes := admission.NewAttributesRecord(object(r.Object), object(r.OldObject), kind, r.Namespace, r.Name, p.in.Resource,
-		r.Subresource, admission.Operation(r.Operation), object(r.Options), r.DryRun, userInfo(r.User))
+	kind := kindOfEither(expr.Object(r.Object), expr.Object(r.OldObject))
+	attributes := admission.NewAttributesRecord(expr.Object(r.Object), expr.Object(r.OldObject), kind, r.Namespace, r.Name, p.in.Resource,
+		r.Subresource, admission.Operation(r.Operation), expr.Object(r.Options), r.DryRun, expr.User(r.User))
 	if p.attributes, err = admission.NewVersionedAttributes(attributes, kind, nil); err != nil {
 		return err
 	}
@@ -180,7 +181,7 @@ func (p *policyRun) namespace() (*corev1.Namespace, error) {
 	r := p.in.Request
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Namespace}}
 	for _, o := range p.in.Objects {
-		if o["kind"] == "Namespace" && textAt(o, "metadata", "name") == r.Namespace {
+		if u := (&unstructured.Unstructured{Object: o}); u.GetKind() == "Namespace" && u.GetName() == r.Namespace {
 			if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o, namespace); err != nil {
 				return nil, fmt.Errorf("read Namespace %s: %w", r.Namespace, err)
 			}
@@ -222,7 +223,7 @@ func (p *policyRun) params(ref *admissionregistrationv1.ParamRef) ([]runtime.Obj
 func (p *policyRun) misconfigured(what string, err error) {
 	p.applied = true
 	if ptr.Deref(p.policy.Spec.FailurePolicy, admissionregistrationv1.Fail) != admissionregistrationv1.Ignore {
-		p.findings = append(p.findings, Finding{Rule: p.policy.Name, Outcome: RuleError, Message: fmt.Sprintf("failed to configure %s: %v", what, err)})
+		p.findings = append(p.findings, cel.Finding{Rule: p.policy.Name, Outcome: cel.RuleError, Message: fmt.Sprintf("failed to configure %s: %v", what, err)})
 	}
 }
 
@@ -232,9 +233,9 @@ func (p *policyRun) record(binding *admissionregistrationv1.ValidatingAdmissionP
 		if decision.Action != validating.ActionDeny {
 			continue
 		}
-		f := Finding{Rule: p.policy.Name, Outcome: Deny, Message: decision.Message}
+		f := cel.Finding{Rule: p.policy.Name, Outcome: cel.Deny, Message: decision.Message}
 		if decision.Evaluation == validating.EvalError {
-			f.Outcome, f.Message = RuleError, withoutExpression(f.Message)
+			f.Outcome, f.Message = cel.RuleError, withoutExpression(f.Message)
 		}
 		if slices.Contains(binding.Spec.ValidationActions, admissionregistrationv1.Deny) {
 			p.findings = append(p.findings, f)
@@ -247,7 +248,7 @@ func (p *policyRun) record(binding *admissionregistrationv1.ValidatingAdmissionP
 			p.annotations = labels.Merge(p.annotations, labels.Set{annotation.Key: annotation.Value})
 		}
 		if annotation.Action == validating.AuditAnnotationActionError {
-			p.findings = append(p.findings, Finding{Rule: p.policy.Name, Outcome: RuleError, Message: withoutExpression(annotation.Error)})
+			p.findings = append(p.findings, cel.Finding{Rule: p.policy.Name, Outcome: cel.RuleError, Message: withoutExpression(annotation.Error)})
 		}
 	}
 }

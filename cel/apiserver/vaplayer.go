@@ -1,4 +1,4 @@
-package cel
+package apiserver
 
 import (
 	"context"
@@ -7,25 +7,24 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	authenticationv1 "k8s.io/api/authentication/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/admission/plugin/policy/validating"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
-	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/cel/environment"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/resources"
 )
 
 // vapLayer is the API server's own evaluation of ValidatingAdmissionPolicies.
 type vapLayer struct {
 	group    string
-	rules    map[string]*Rule
-	order    map[string]int
+	rules    map[string]*cel.Rule
+	order    cel.Order
 	policies []evaluator
 }
 
@@ -37,8 +36,8 @@ type evaluator struct {
 // NewVAPLayer judges by policies, each as if it were bound with action Deny to
 // all namespaces. The API server reports its first denial alone; all are kept
 // here, in the catalogue's order. A request's namespace object is not known.
-func NewVAPLayer(c *Catalogue, policies []*admissionregistrationv1.ValidatingAdmissionPolicy) (Layered, error) {
-	layer := &vapLayer{group: c.Group, rules: map[string]*Rule{}, order: orderOf(c)}
+func NewVAPLayer(c *cel.Catalogue, policies []*admissionregistrationv1.ValidatingAdmissionPolicy) (Layered, error) {
+	layer := &vapLayer{group: c.Group, rules: map[string]*cel.Rule{}, order: c.Order()}
 	for _, r := range c.Rules {
 		layer.rules[r.ID] = r
 	}
@@ -56,11 +55,11 @@ func NewVAPLayer(c *Catalogue, policies []*admissionregistrationv1.ValidatingAdm
 	return layer, nil
 }
 
-func (l *vapLayer) Judge(ctx context.Context, r *Request) Verdict {
-	var findings []Finding
+func (l *vapLayer) Judge(ctx context.Context, r *cel.Request) cel.Verdict {
+	var findings []cel.Finding
 	attributes, err := l.attributes(r)
 	if err != nil {
-		return VerdictOf([]Finding{{Rule: EngineRule, Outcome: RuleError, Message: err.Error()}})
+		return cel.VerdictOf([]cel.Finding{{Rule: cel.EngineRule, Outcome: cel.RuleError, Message: err.Error()}})
 	}
 	for _, e := range l.policies {
 		if matches(e.policy.Spec.MatchConstraints, attributes.GetResource().GroupResource(), r) {
@@ -68,29 +67,21 @@ func (l *vapLayer) Judge(ctx context.Context, r *Request) Verdict {
 			findings = append(findings, l.findings(e.policy, result.Decisions)...)
 		}
 	}
-	inOrder(l.order, findings)
-	return VerdictOf(findings)
+	l.order.Sort(findings)
+	return cel.VerdictOf(findings)
 }
 
-func (l *vapLayer) attributes(r *Request) (*admission.VersionedAttributes, error) {
-	options, object, old := object(r.Options), object(r.Object), object(r.OldObject)
-	kind := kindOfEither(object, old)
-	attributes := admission.NewAttributesRecord(object, old, kind, r.Namespace, r.Name,
+func (l *vapLayer) attributes(r *cel.Request) (*admission.VersionedAttributes, error) {
+	options, sent, old := expr.Object(r.Options), expr.Object(r.Object), expr.Object(r.OldObject)
+	kind := kindOfEither(sent, old)
+	attributes := admission.NewAttributesRecord(sent, old, kind, r.Namespace, r.Name,
 		resources.Resolve(r.Resource, schema.GroupVersion{Group: l.group, Version: kind.Version}),
-		r.Subresource, admission.Operation(r.Operation), options, r.DryRun, userInfo(r.User))
+		r.Subresource, admission.Operation(r.Operation), options, r.DryRun, expr.User(r.User))
 	versioned, err := admission.NewVersionedAttributes(attributes, kind, nil)
 	if err != nil {
 		return nil, fmt.Errorf("prepare request for policies: %w", err)
 	}
 	return versioned, nil
-}
-
-// object keeps a missing object a nil interface, as the API server has it.
-func object(content map[string]any) runtime.Object {
-	if content == nil {
-		return nil
-	}
-	return &unstructured.Unstructured{Object: content}
 }
 
 func kindOfEither(objects ...runtime.Object) schema.GroupVersionKind {
@@ -102,17 +93,9 @@ func kindOfEither(objects ...runtime.Object) schema.GroupVersionKind {
 	return schema.GroupVersionKind{}
 }
 
-func userInfo(u authenticationv1.UserInfo) user.Info {
-	extra := make(map[string][]string, len(u.Extra))
-	for key, values := range u.Extra {
-		extra[key] = values
-	}
-	return &user.DefaultInfo{Name: u.Username, UID: u.UID, Groups: u.Groups, Extra: extra}
-}
-
 // matches reads the constraints that Policies writes: group, operation, resource
 // with subresource. Versions, selectors and wildcards of resources are not read.
-func matches(m *admissionregistrationv1.MatchResources, of schema.GroupResource, r *Request) bool {
+func matches(m *admissionregistrationv1.MatchResources, of schema.GroupResource, r *cel.Request) bool {
 	resource := strings.TrimSuffix(of.Resource+"/"+r.Subresource, "/")
 	return m != nil && slices.ContainsFunc(m.ResourceRules, func(rule admissionregistrationv1.NamedRuleWithOperations) bool {
 		return slices.Contains(rule.APIGroups, of.Group) && slices.Contains(rule.Resources, resource) &&
@@ -121,11 +104,11 @@ func matches(m *admissionregistrationv1.MatchResources, of schema.GroupResource,
 }
 
 // findings reads decisions, one a validation in the policy's order.
-func (l *vapLayer) findings(p *admissionregistrationv1.ValidatingAdmissionPolicy, decisions []validating.PolicyDecision) []Finding {
+func (l *vapLayer) findings(p *admissionregistrationv1.ValidatingAdmissionPolicy, decisions []validating.PolicyDecision) []cel.Finding {
 	if couldNotRun(p, decisions) {
-		return []Finding{{Rule: EngineRule, Outcome: RuleError, Message: decisions[0].Message}}
+		return []cel.Finding{{Rule: cel.EngineRule, Outcome: cel.RuleError, Message: decisions[0].Message}}
 	}
-	var out []Finding
+	var out []cel.Finding
 	for i, decision := range decisions {
 		if decision.Action != validating.ActionAdmit {
 			out = append(out, l.finding(p.Spec.Validations[i], decision))
@@ -141,13 +124,13 @@ func couldNotRun(p *admissionregistrationv1.ValidatingAdmissionPolicy, decisions
 		!strings.HasPrefix(decisions[0].Message, "expression '"+p.Spec.Validations[0].Expression+"' ")
 }
 
-func (l *vapLayer) finding(v admissionregistrationv1.Validation, decision validating.PolicyDecision) Finding {
+func (l *vapLayer) finding(v admissionregistrationv1.Validation, decision validating.PolicyDecision) cel.Finding {
 	id := crdschema.IDIn(strings.TrimSpace(v.Message))
 	if decision.Evaluation == validating.EvalError {
 		text := strings.TrimPrefix(decision.Message, fmt.Sprintf("expression '%s' resulted in error: ", v.Expression))
-		return Finding{Rule: id, Outcome: RuleError, Message: text, Field: l.field(id, false)}
+		return cel.Finding{Rule: id, Outcome: cel.RuleError, Message: text, Field: l.field(id, false)}
 	}
-	f := Finding{Rule: id, Outcome: Deny, Message: decision.Message, Field: l.field(id, true)}
+	f := cel.Finding{Rule: id, Outcome: cel.Deny, Message: decision.Message, Field: l.field(id, true)}
 	if rule, ok := l.rules[id]; ok {
 		f.Reason = rule.Reason
 	}

@@ -1,4 +1,4 @@
-package cel
+package apiserver
 
 import (
 	"context"
@@ -15,8 +15,11 @@ import (
 	"k8s.io/apiserver/pkg/cel/common"
 	"k8s.io/apiserver/pkg/cel/environment"
 
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/internal/crdschema"
 	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // The comparison is over rules of scaling and of bootstrap members.
@@ -46,8 +49,8 @@ type compared struct{ engine, stock, policy func() }
 
 func newCompared(t testing.TB) compared {
 	t.Helper()
-	all, crds := realRules(t)
-	c := &Catalogue{Group: all.Group}
+	all, crds := ruletest.RealRules(t)
+	c := &cel.Catalogue{Group: all.Group}
 	for _, id := range comparedRules {
 		r, ok := all.Rule(id)
 		if !ok {
@@ -55,34 +58,34 @@ func newCompared(t testing.TB) compared {
 		}
 		c.Rules = append(c.Rules, r)
 	}
-	c.sort()
+	c.Sort()
 	crd, _ := crdschema.Find(c.Group, "etcds", crds)
-	injected, err := Inject(c, []*apiextensionsv1.CustomResourceDefinition{crd})
+	injected, err := generate.Inject(c, []*apiextensionsv1.CustomResourceDefinition{crd})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Request{Operation: Update, Resource: "etcds", Namespace: "default", Name: "a",
-		Object: objectOf(t, comparedEtcd), OldObject: objectOf(t, comparedEtcd)}
+	r := &cel.Request{Operation: cel.Update, Resource: "etcds", Namespace: "default", Name: "a",
+		Object: ruletest.Object(t, comparedEtcd), OldObject: ruletest.Object(t, comparedEtcd)}
 	r.Object["spec"].(map[string]any)["replicas"] = int64(2)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 	t.Cleanup(cancel)
 	return compared{
-		engine: byEngine(ctx, t, newEngine(t, c, injected...), r),
+		engine: byEngine(ctx, t, ruletest.NewEngine(t, c, injected...), r),
 		stock:  byStock(ctx, t, injected[0], r),
 		policy: byPolicy(ctx, t, c, r),
 	}
 }
 
-func byEngine(ctx context.Context, t testing.TB, e *Engine, r *Request) func() {
+func byEngine(ctx context.Context, t testing.TB, e *cel.Engine, r *cel.Request) func() {
 	return func() {
-		if v := e.Judge(ctx, r); v.Outcome != Allow {
+		if v := e.Judge(ctx, r); v.Outcome != cel.Allow {
 			t.Fatal(v)
 		}
 	}
 }
 
 // byStock includes what the API server makes for ratcheting on each update.
-func byStock(ctx context.Context, t testing.TB, crd *apiextensionsv1.CustomResourceDefinition, r *Request) func() {
+func byStock(ctx context.Context, t testing.TB, crd *apiextensionsv1.CustomResourceDefinition, r *cel.Request) func() {
 	t.Helper()
 	s, err := crdschema.Structural(crd.Spec.Versions[0])
 	if err != nil {
@@ -99,9 +102,9 @@ func byStock(ctx context.Context, t testing.TB, crd *apiextensionsv1.CustomResou
 }
 
 // byPolicy evaluates the policy's conditions alone: no matching, no messages.
-func byPolicy(ctx context.Context, t testing.TB, c *Catalogue, r *Request) func() {
+func byPolicy(ctx context.Context, t testing.TB, c *cel.Catalogue, r *cel.Request) func() {
 	t.Helper()
-	policies, _, err := Policies(c, "controller")
+	policies, _, err := generate.Policies(c, "controller")
 	if err != nil || len(policies) != 1 {
 		t.Fatalf("%d policies: %v", len(policies), err)
 	}
@@ -163,8 +166,8 @@ func TestAllocationsStayBelowTheAPIServers(t *testing.T) {
 
 // An allowed request for one rule over one field costs what CEL itself does.
 func TestAllocationsOfOneRule(t *testing.T) {
-	e := widgetEngine(t, widgetRule("grows", "spec", "self.size >= oldSelf.size"))
-	r := widgetRequest(t, "spec: {size: 1}", "spec: {size: 2}")
+	e := ruletest.WidgetEngine(t, ruletest.WidgetRule("grows", "spec", "self.size >= oldSelf.size"))
+	r := ruletest.WidgetRequest(t, "spec: {size: 1}", "spec: {size: 2}")
 	judge := byEngine(context.Background(), t, e, r)
 	if got := testing.AllocsPerRun(100, judge); got > 40 {
 		t.Errorf("%.0f allocations, at most 40", got)
