@@ -143,19 +143,19 @@ func TestActivationsAreThoseOfTheVerdict(t *testing.T) {
 		"another resource":                     {"part", "", cel.Request{Resource: "gadgets"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			activations, err := e.Activations(tc.rule, &tc.r)
+			activations, err := e.Evaluations(tc.rule, &tc.r)
 			if err != nil {
 				t.Fatal(err)
 			}
 			var got []string
 			for _, a := range activations {
-				got = append(got, partText(a))
+				got = append(got, partText(a.Vars))
 			}
 			ruletest.WantText(t, strings.Join(got, "; "), tc.want)
 		})
 	}
-	_, err := e.Activations("none", update)
+	_, err := e.Evaluations("none", update)
 	ruletest.WantText(t, ruletest.ErrorText(err), "unknown rule: none")
-	_, err = e.Activations("part", &cel.Request{Resource: "widgets", Operation: cel.Create})
+	_, err = e.Evaluations("part", &cel.Request{Resource: "widgets", Operation: cel.Create})
 	ruletest.WantText(t, ruletest.ErrorText(err), "the request cannot be evaluated: CREATE without object")
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	celgo "github.com/google/cel-go/cel"
-	"github.com/google/cel-go/interpreter"
 
 	"github.com/quorate/quorate/cel/internal/crdwalk"
 	"github.com/quorate/quorate/cel/internal/expr"
@@ -41,7 +40,7 @@ func (e *Engine) WithRule(r *Rule) (*Engine, error) {
 
 // SchemaRules returns the x-kubernetes-validations in the storage version of a resource, in the
 // order of their evaluation. Only ID, Resource, Path and Expression are set. WithRule, RuleEnv
-// and Activations accept these IDs.
+// and Evaluations accept these IDs.
 func (e *Engine) SchemaRules(resource string) []*Rule {
 	rules := e.resources[resource]
 	if rules == nil || rules.trees[rules.storage] == nil {
@@ -128,22 +127,10 @@ func (rules *resourceRules) treeWith(id string) *crdwalk.Tree {
 	return nil
 }
 
-// Activations gives the variables of each evaluation of a rule that the request
+// Evaluations gives the variables of each evaluation of a rule that the request
 // leads to, in order: several for a rule on list items, none where the rule is
 // not judged. A request whose objects are incomplete is an error.
-func (e *Engine) Activations(id string, r *Request) ([]interpreter.Activation, error) {
-	evaluations, err := e.evaluations(id, r)
-	if err != nil {
-		return nil, err
-	}
-	out := make([]interpreter.Activation, len(evaluations))
-	for i, evaluation := range evaluations {
-		out[i] = evaluation.Vars
-	}
-	return out, nil
-}
-
-func (e *Engine) evaluations(id string, r *Request) ([]expr.Evaluation, error) {
+func (e *Engine) Evaluations(id string, r *Request) ([]expr.Evaluation, error) {
 	if e.rulesWith(id) == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownRule, id)
 	}
@@ -167,4 +154,14 @@ func (e *Engine) evaluations(id string, r *Request) ([]expr.Evaluation, error) {
 		return nil, nil
 	}
 	return rules.trees[vars.kind.Version].Evaluations(id, r.Object, r.replaced()), nil
+}
+
+// Source returns the expression and the variables of a rule that the engine has.
+func (e *Engine) Source(id string) (expression string, variables []Variable) {
+	rules := e.rulesWith(id)
+	if i := rules.gate(id); i >= 0 {
+		return rules.gates[i].rule.Expression, rules.gates[i].rule.Variables
+	}
+	held, _ := rules.treeWith(id).Rule(id)
+	return held.Source.Rule, nil
 }

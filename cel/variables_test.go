@@ -14,22 +14,12 @@ import (
 	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
-// withVariables returns a rule on the spec of widgets. Each variable is written as "name: expression".
-func withVariables(id, expression string, variables ...string) *cel.Rule {
-	r := ruletest.Gate(ruletest.WidgetRule(id, "spec", expression), cel.Update)
-	for _, text := range variables {
-		name, value, _ := strings.Cut(text, ": ")
-		r.Variables = append(r.Variables, cel.Variable{Name: name, Expression: value})
-	}
-	return r
-}
-
 func TestVariablesMeanTheSameInTheWebhookAndInAPolicy(t *testing.T) {
 	// The policy calls the node variables.spec too, and both rules have a variable called growth.
-	grows := withVariables("grows", "variables.growth >= 0 || variables.fails",
+	grows := ruletest.RuleWithVariables("grows", "variables.growth >= 0 || variables.fails",
 		"spec: self", "growth: variables . spec.size - oldSelf.size", "fails: self.name == 'forced'")
 	grows.MessageExpression = "'Shrunk by %d. (grows)'.format([-variables.growth])"
-	slowly := withVariables("slowly", "[1].all(variables, variables == 1) && variables.growth", "growth: self.size <= 2 * oldSelf.size")
+	slowly := ruletest.RuleWithVariables("slowly", "[1].all(variables, variables == 1) && variables.growth", "growth: self.size <= 2 * oldSelf.size")
 	slowly.Variables = append(slowly.Variables, cel.Variable{Name: "spec", Expression: "self"})
 	slowly.Expression += " && has(variables.spec.size)"
 	engine := ruletest.WidgetEngine(t, grows, slowly)
@@ -63,34 +53,34 @@ func TestVariablesCountOnceInTheCost(t *testing.T) {
 	}
 	request := ruletest.WidgetRequest(t, "spec: {}", "spec: {name: "+long+"}")
 	judge := func(terms []string) cel.Verdict {
-		return ruletest.WidgetEngine(t, withVariables("r", strings.Join(terms, " && "), variables...)).Judge(t.Context(), request)
+		return ruletest.WidgetEngine(t, ruletest.RuleWithVariables("r", strings.Join(terms, " && "), variables...)).Judge(t.Context(), request)
 	}
 	ruletest.WantFindings(t, "one variable twelve times", judge(same), nil)
 	ruletest.WantFindings(t, "twelve variables", judge(each), ruletest.Failed(cel.EngineRule, expr.OutOfBudget, "spec"))
 }
 
 func TestInvalidVariables(t *testing.T) {
-	inCRD := withVariables("r", "variables.a", "a: true")
+	inCRD := ruletest.RuleWithVariables("r", "variables.a", "a: true")
 	inCRD.Layers = []cel.Layer{cel.LayerCRD}
-	asks := withVariables("r", "true", "may: authorizer.path('/').check('get').allowed()")
+	asks := ruletest.RuleWithVariables("r", "true", "may: authorizer.path('/').check('get').allowed()")
 	asks.MessageExpression = "string(variables.may) + ' (r)'"
 	for want, rule := range map[string]*cel.Rule{
 		"variables: a CRD's validation rules cannot have variables; remove the layer crd": inCRD,
 
-		`variables[0].name: "a-b" must be a CEL identifier`:             withVariables("r", "true", "a-b: 1"),
-		`variables[0].name: "in" must be a CEL identifier`:              withVariables("r", "true", "in: 1"),
-		"variables[1].name: an earlier variable is also called a":       withVariables("r", "true", "a: 1", "a: 2"),
-		"variables[0].expression: a CEL expression is required":         withVariables("r", "true", "a: "),
-		"variables[0] (a): line 1, column 5: variables.b is not define": withVariables("r", "true", "a: 1 + variables.b", "b: 1"),
-		"variables[0] (a): line 1, column 1: variables.a is not define": withVariables("r", "true", "a: variables.a"),
-		"rule r: line 2, column 4: variables.c is not defined":          withVariables("r", "true\n&& variables.c", "a: 1"),
-		"a variable must be read as variables.NAME":                     withVariables("r", "variables['a']", "a: true"),
-		"without a leading dot":                                         withVariables("r", ".variables.a", "a: true"),
-		"so has() cannot test it":                                       withVariables("r", "has(variables.a)", "a: true"),
-		"variables[0] (a): an optional value is not supported":          withVariables("r", "!has(variables.a.value)", "a: self.?inner"),
+		`variables[0].name: "a-b" must be a CEL identifier`:             ruletest.RuleWithVariables("r", "true", "a-b: 1"),
+		`variables[0].name: "in" must be a CEL identifier`:              ruletest.RuleWithVariables("r", "true", "in: 1"),
+		"variables[1].name: an earlier variable is also called a":       ruletest.RuleWithVariables("r", "true", "a: 1", "a: 2"),
+		"variables[0].expression: a CEL expression is required":         ruletest.RuleWithVariables("r", "true", "a: "),
+		"variables[0] (a): line 1, column 5: variables.b is not define": ruletest.RuleWithVariables("r", "true", "a: 1 + variables.b", "b: 1"),
+		"variables[0] (a): line 1, column 1: variables.a is not define": ruletest.RuleWithVariables("r", "true", "a: variables.a"),
+		"rule r: line 2, column 4: variables.c is not defined":          ruletest.RuleWithVariables("r", "true\n&& variables.c", "a: 1"),
+		"a variable must be read as variables.NAME":                     ruletest.RuleWithVariables("r", "variables['a']", "a: true"),
+		"without a leading dot":                                         ruletest.RuleWithVariables("r", ".variables.a", "a: true"),
+		"so has() cannot test it":                                       ruletest.RuleWithVariables("r", "has(variables.a)", "a: true"),
+		"variables[0] (a): an optional value is not supported":          ruletest.RuleWithVariables("r", "!has(variables.a.value)", "a: self.?inner"),
 		"a message that reads the authorizer":                           asks,
-		"found no matching overload for '_==_' applied to '(int, str":   withVariables("r", "variables.a == 'x'", "a: 1"),
-		"expression has the wrong type: want bool, got int":             withVariables("r", "variables.a", "a: 1"),
+		"found no matching overload for '_==_' applied to '(int, str":   ruletest.RuleWithVariables("r", "variables.a == 'x'", "a: 1"),
+		"expression has the wrong type: want bool, got int":             ruletest.RuleWithVariables("r", "variables.a", "a: 1"),
 	} {
 		catalogue := ruletest.WidgetRules(rule)
 		err := catalogue.Validate()
@@ -107,7 +97,7 @@ func TestInvalidVariables(t *testing.T) {
 }
 
 func TestTheWebhookIsCalledForWhatVariablesRead(t *testing.T) {
-	rule := withVariables("r", "variables.kept", "before: oldSelf.metadata.labels.team",
+	rule := ruletest.RuleWithVariables("r", "variables.kept", "before: oldSelf.metadata.labels.team",
 		"kept: self.metadata.labels.team == variables.before",
 		"unused: self.status")
 	rule.Path = ""
@@ -116,27 +106,4 @@ func TestTheWebhookIsCalledForWhatVariablesRead(t *testing.T) {
 		strings.Contains(condition, "status") {
 		t.Errorf("got the condition %q and the error %v, want one that compares only the label", condition, err)
 	}
-}
-
-func TestExplainShowsEachVariableWhereItIsFirstRead(t *testing.T) {
-	rule := withVariables("r", "variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread",
-		"sizes: [self.size]", "isLarge: variables.sizes[0] > 5", "unread: true")
-	got, err := ruletest.WidgetEngine(t, rule).Explain(t.Context(), "r", ruletest.WidgetRequest(t, "spec: {}", "spec: {size: 2}"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ruletest.WantText(t, outline(got, ""), ruletest.Lines(
-		"spec: variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread => false",
-		"  variables.sizes.all(s, s > 0) => true",
-		"    variables.sizes => [2]",
-		"      [self.size] => [2]",
-		"    s = 2 => true",
-		"      s > 0 => true",
-		"        s => 2",
-		"  variables.isLarge => false",
-		"    variables.sizes[0] > 5 => false *",
-		"      variables.sizes[0] => 2",
-		"        variables.sizes => [2]",
-		"  variables.unread => ",
-		""))
 }

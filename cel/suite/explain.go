@@ -6,12 +6,13 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/explain"
 )
 
 // Explained is how a rule judged a request, and every layer's verdict on it.
 type Explained struct {
-	Verdicts    []LayerVerdict   `json:"verdicts"`
-	Explanation *cel.Explanation `json:"explanation"`
+	Verdicts    []LayerVerdict       `json:"verdicts"`
+	Explanation *explain.Explanation `json:"explanation"`
 }
 
 // LayerVerdict is what a layer says of a request, all its rules together.
@@ -82,7 +83,7 @@ func (f *Folder) Explain(ctx context.Context, ruleID string, c *Case) (*Explaine
 		}
 		out.Verdicts = append(out.Verdicts, v)
 	}
-	out.Explanation, err = b.whole.Explain(ctx, ruleID, t.request)
+	out.Explanation, err = explain.Rule(ctx, b.whole, ruleID, t.request)
 	return out, err
 }
 

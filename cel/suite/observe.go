@@ -128,14 +128,14 @@ func watchRule(engine *cel.Engine, id, expression string, variables []cel.Variab
 	}
 	programs, err := compileWatched(engine, id, texts, observer)
 	return func(ctx context.Context, t *trial) (bool, error) {
-		evaluations, err := engine.Activations(id, t.request)
+		evaluations, err := engine.Evaluations(id, t.request)
 		if err != nil {
 			return false, fmt.Errorf("evaluate rule %s for its conditions: %w", id, err)
 		}
 		for _, given := range evaluations {
 			lazy := map[string]any{}
 			replaced, _ := interpreter.NewActivation(lazy) // It accepts every map.
-			vars := interpreter.NewHierarchicalActivation(given, replaced)
+			vars := interpreter.NewHierarchicalActivation(given.Vars, replaced)
 			for i, v := range variables {
 				lazy[v.Reference()] = func() ref.Val {
 					value, _, err := programs[i+1].ContextEval(ctx, vars)

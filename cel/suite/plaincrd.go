@@ -66,7 +66,7 @@ func (p *plainCRD) prepare(c *Case) (*trial, error) {
 
 func (p *plainCRD) judge(ctx context.Context, t *trial) (cel.Verdict, bool) {
 	return p.of.judgeByCRD(ctx, t.request), slices.ContainsFunc(p.rules, func(r *cel.Rule) bool {
-		evaluations, _ := p.engine.Activations(r.ID, t.request) // prepare has completed the request
+		evaluations, _ := p.engine.Evaluations(r.ID, t.request) // prepare has completed the request
 		return len(evaluations) > 0
 	})
 }

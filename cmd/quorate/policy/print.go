@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/explain"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/screen"
@@ -124,7 +125,7 @@ const (
 )
 
 // tree prints a sub-expression a line, * before those that decided.
-func (p page) tree(e *cel.Explanation, depth int) {
+func (p page) tree(e *explain.Explanation, depth int) {
 	mark := " "
 	if e.Decided {
 		mark = "*"

@@ -2,6 +2,7 @@ package ruletest
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -187,4 +188,14 @@ func PoliciesOf(t testing.TB, rules ...*cel.Rule) []*admissionregistrationv1.Val
 		t.Errorf("%d bindings of %d policies", len(bindings), len(policies))
 	}
 	return policies
+}
+
+// RuleWithVariables returns a rule on the spec of widgets. Each variable is written as "name: expression".
+func RuleWithVariables(id, expression string, variables ...string) *cel.Rule {
+	r := Gate(WidgetRule(id, "spec", expression), cel.Update)
+	for _, text := range variables {
+		name, value, _ := strings.Cut(text, ": ")
+		r.Variables = append(r.Variables, cel.Variable{Name: name, Expression: value})
+	}
+	return r
 }

@@ -1,4 +1,4 @@
-package cel_test
+package explain_test
 
 import (
 	"context"
@@ -9,11 +9,12 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/explain"
 	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // outline prints an explanation, a line a sub-expression; * marks what decided.
-func outline(x *cel.Explanation, indent string) string {
+func outline(x *explain.Explanation, indent string) string {
 	mark := ""
 	if x.Decided {
 		mark = " *"
@@ -162,7 +163,7 @@ func TestExplain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.rule.Operations = nil
-			x, err := ruletest.WidgetEngine(t, tc.rule).Explain(context.Background(), "r", ruletest.WidgetRequest(t, tc.old, tc.new))
+			x, err := explain.Rule(context.Background(), ruletest.WidgetEngine(t, tc.rule), "r", ruletest.WidgetRequest(t, tc.old, tc.new))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -177,7 +178,7 @@ func TestExplainAtSeveralPlaces(t *testing.T) {
 	spec.Properties["parts"].Items.Schema.XValidations = []apiextensionsv1.ValidationRule{{Rule: "self.size > 1", Message: "is small (part)"}}
 	e := ruletest.NewEngine(t, ruletest.WidgetRules(), crd)
 	r := ruletest.WidgetRequest(t, "", "spec: {parts: [{name: a, size: 1}, {name: b, size: 2}]}")
-	x, err := e.Explain(context.Background(), "part", r)
+	x, err := explain.Rule(context.Background(), e, "part", r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,8 +190,31 @@ func TestExplainAtSeveralPlaces(t *testing.T) {
 		`    self.size => 2`)+"\n")
 	data, err := json.Marshal(x.Children[0])
 	ruletest.WantText(t, ruletest.ErrorText(err)+string(data), `{"source":"self.size \u003e 1","value":"false","field":"spec.parts[0]","decided":true,"children":[{"source":"self.size","value":"1"}]}`)
-	_, err = e.Explain(context.Background(), "none", r)
+	_, err = explain.Rule(context.Background(), e, "none", r)
 	ruletest.WantText(t, ruletest.ErrorText(err), "explain rule none: unknown rule: none")
-	_, err = e.Explain(context.Background(), "part", &cel.Request{Resource: "widgets", Operation: cel.Create})
+	_, err = explain.Rule(context.Background(), e, "part", &cel.Request{Resource: "widgets", Operation: cel.Create})
 	ruletest.WantText(t, ruletest.ErrorText(err), "explain rule part: the request cannot be evaluated: CREATE without object")
+}
+
+func TestExplainShowsEachVariableWhereItIsFirstRead(t *testing.T) {
+	rule := ruletest.RuleWithVariables("r", "variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread",
+		"sizes: [self.size]", "isLarge: variables.sizes[0] > 5", "unread: true")
+	got, err := explain.Rule(t.Context(), ruletest.WidgetEngine(t, rule), "r", ruletest.WidgetRequest(t, "spec: {}", "spec: {size: 2}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ruletest.WantText(t, outline(got, ""), ruletest.Lines(
+		"spec: variables.sizes.all(s, s > 0) && variables.isLarge && variables.unread => false",
+		"  variables.sizes.all(s, s > 0) => true",
+		"    variables.sizes => [2]",
+		"      [self.size] => [2]",
+		"    s = 2 => true",
+		"      s > 0 => true",
+		"        s => 2",
+		"  variables.isLarge => false",
+		"    variables.sizes[0] > 5 => false *",
+		"      variables.sizes[0] => 2",
+		"        variables.sizes => [2]",
+		"  variables.unread => ",
+		""))
 }

@@ -1,4 +1,5 @@
-package cel
+// Package explain shows which part of a rule's expression has decided a verdict.
+package explain
 
 import (
 	"context"
@@ -10,6 +11,8 @@ import (
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
 	"github.com/google/cel-go/parser"
+
+	"github.com/quorate/quorate/cel"
 )
 
 // Explanation shows how an expression came to its value.
@@ -67,15 +70,15 @@ func sameOutcome(a, b ref.Val) bool { return a == b || types.IsError(a) && types
 // notJudged is the value of a rule that the request does not lead to.
 const notJudged = "not applicable"
 
-// Explain evaluates a rule on a request part by part, apart from the verdict
+// Rule evaluates a rule on a request part by part, apart from the verdict
 // programs. A rule that is judged at several places gets a child for each; one
 // that is not judged has no children. It is made for people, not for speed.
-func (e *Engine) Explain(ctx context.Context, ruleID string, r *Request) (*Explanation, error) {
-	evaluations, err := e.evaluations(ruleID, r)
+func Rule(ctx context.Context, e *cel.Engine, ruleID string, r *cel.Request) (*Explanation, error) {
+	evaluations, err := e.Evaluations(ruleID, r)
 	if err != nil {
 		return nil, fmt.Errorf("explain rule %s: %w", ruleID, err)
 	}
-	x, err := e.newExplainer(ctx, ruleID)
+	x, err := newExplainer(ctx, e, ruleID)
 	if err != nil {
 		return nil, fmt.Errorf("explain rule %s: %w", ruleID, err)
 	}
@@ -97,7 +100,7 @@ func (e *Engine) Explain(ctx context.Context, ruleID string, r *Request) (*Expla
 	return out, nil
 }
 
-func (e *Engine) newExplainer(ctx context.Context, id string) (*explainer, error) {
+func newExplainer(ctx context.Context, e *cel.Engine, id string) (*explainer, error) {
 	env, err := e.RuleEnv(id)
 	if err != nil {
 		return nil, err
@@ -106,17 +109,8 @@ func (e *Engine) newExplainer(ctx context.Context, id string) (*explainer, error
 	if err != nil {
 		return nil, fmt.Errorf("create CEL environment: %w", err)
 	}
-	expression, variables := e.source(id)
+	expression, variables := e.Source(id)
 	return explainer{ctx: ctx, env: env, variables: variables}.of(expression)
-}
-
-func (e *Engine) source(id string) (expression string, variables []Variable) {
-	rules := e.rulesWith(id)
-	if i := rules.gate(id); i >= 0 {
-		return rules.gates[i].rule.Expression, rules.gates[i].rule.Variables
-	}
-	held, _ := rules.treeWith(id).Rule(id)
-	return held.Source.Rule, nil
 }
 
 // explainer evaluates sub-expressions, each as a program of its own. The root is
@@ -127,7 +121,7 @@ type explainer struct {
 	checked *ast.AST
 	root    ast.Expr
 
-	variables []Variable
+	variables []cel.Variable
 	// given is what the rule's variables see, and shown has those that were explained already.
 	given interpreter.Activation
 	shown map[string]bool

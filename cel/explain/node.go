@@ -1,4 +1,4 @@
-package cel
+package explain
 
 import (
 	"slices"
@@ -8,6 +8,8 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
+
+	"github.com/quorate/quorate/cel"
 )
 
 // node explains a sub-expression and what it consists of.
@@ -29,10 +31,10 @@ func (x *explainer) node(e ast.Expr, vars interpreter.Activation) *Explanation {
 }
 
 // unshownVariable returns the variable with this reference, unless it was explained already.
-func (x *explainer) unshownVariable(reference string) (_ Variable, ok bool) {
-	i := slices.IndexFunc(x.variables, func(v Variable) bool { return v.Reference() == reference })
+func (x *explainer) unshownVariable(reference string) (_ cel.Variable, ok bool) {
+	i := slices.IndexFunc(x.variables, func(v cel.Variable) bool { return v.Reference() == reference })
 	if i < 0 || x.shown[reference] {
-		return Variable{}, false
+		return cel.Variable{}, false
 	}
 	return x.variables[i], true
 }
