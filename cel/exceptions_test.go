@@ -11,6 +11,8 @@ import (
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/lint"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -61,7 +63,7 @@ func TestWhichRequestsAnExceptionCovers(t *testing.T) {
 		{"users: [alice], namespaces: [shop], names: [carts]", sunday, cel.Deny},
 		{"users: []", sunday, cel.Deny},
 	} {
-		rules := withUserRules(cel.CompileUserRule(admissionRule(t, "freeze", withException(tt.limits))))
+		rules := withUserRules(cel.CompileUserRule(ruletest.AdmissionRule(t, "freeze", withException(tt.limits))))
 		got := rules.Judge(t.Context(), aliceCreatesOrders(tt.now))
 		if got.Outcome != tt.want || (len(got.Bypasses) == 1) != (tt.want == cel.Allow) {
 			t.Errorf("%s at %s: got %+v, want %s", tt.limits, tt.now, got, tt.want)
@@ -89,7 +91,7 @@ func TestBypassesOfOwnRules(t *testing.T) {
 		{"a verb that is not enough", may("override", "orders") + " && self.size() > 0", "expression: 'true'", "deny [] []"},
 	} {
 		rules := withUserRules(
-			cel.CompileUserRule(admissionRule(t, "first", tt.first)), cel.CompileUserRule(admissionRule(t, "second", tt.second)),
+			cel.CompileUserRule(ruletest.AdmissionRule(t, "first", tt.first)), cel.CompileUserRule(ruletest.AdmissionRule(t, "second", tt.second)),
 		)
 		verdict := rules.Judge(t.Context(), aliceCreatesOrders(monday.Add(-time.Hour)))
 		var bypasses []string
@@ -104,7 +106,7 @@ func TestBypassesOfOwnRules(t *testing.T) {
 
 // The list of violations shows what will be refused once the exception has expired.
 func TestExceptionHidesNoViolation(t *testing.T) {
-	rule := cel.CompileUserRule(admissionRule(t, "freeze", withException("namespaces: [shop]")))
+	rule := cel.CompileUserRule(ruletest.AdmissionRule(t, "freeze", withException("namespaces: [shop]")))
 	if _, violated := rule.Violation(t.Context(), aliceCreatesOrders(monday.Add(-time.Hour))); !violated {
 		t.Error("the object is no violation")
 	}
@@ -115,7 +117,7 @@ func TestExceptionThatCanMatchNothingIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checker := cel.RuleChecker{BuiltIn: &cel.Catalogue{}, CRDs: crds}
+	checker := lint.RuleChecker{BuiltIn: &cel.Catalogue{}, CRDs: crds}
 	for spec, want := range map[string]string{
 		withException("users: ['system:serviceaccount:shop:ci'], groups: [Shop Team], namespaces: [shop], names: [a.b]"): "",
 
@@ -131,7 +133,7 @@ func TestExceptionThatCanMatchNothingIsRefused(t *testing.T) {
 			".expires: must be before the year 10000 in UTC",
 	} {
 		var got string
-		for _, p := range checker.Check(admissionRule(t, "freeze", spec)) {
+		for _, p := range checker.Check(ruletest.AdmissionRule(t, "freeze", spec)) {
 			got += p.Field + ": " + p.Detail()
 		}
 		if got != want {

@@ -155,7 +155,7 @@ func compileGateRule(r *Rule) (*gateRule, error) {
 
 // compile compiles one of the rule's expressions, which may read the defined variables. Without a wanted type, any type will do.
 func (r *Rule) compile(env *celgo.Env, expression string, defined []Variable, want ...*celgo.Type) (celgo.Program, *celgo.Ast, error) {
-	if problem, ok := undefinedVariable(expression, defined); ok {
+	if problem, ok := UndefinedVariable(expression, defined); ok {
 		return nil, nil, errors.New(problem.Detail())
 	}
 	program, checked, err := expr.Compile(env, expression, want...)
@@ -205,4 +205,12 @@ func (r *Rule) undeclared(checked *celgo.Ast) error {
 		}
 	}))
 	return errors.Join(problems...)
+}
+
+// TypedEnv returns the environment of an AdmissionRule whose object and live reads have known types, and its variables' types.
+func TypedEnv(self *apiservercel.DeclType, reads map[string]*apiservercel.DeclField) (*celgo.Env, map[string]*apiservercel.DeclType, error) {
+	live := apiservercel.NewObjectType(liveType.TypeName(), reads)
+	env, err := newTypedGateEnv(self.CelType(), []*apiservercel.DeclType{self, live, factsType},
+		webhookVariables(celgo.Variable(expr.Live, live.CelType()))...)
+	return env, map[string]*apiservercel.DeclType{expr.Self: self, expr.OldSelf: self, expr.Live: live, FactsVar: factsType}, err
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/resources"
 	"github.com/quorate/quorate/cel/yamlfile"
@@ -185,4 +187,74 @@ func known[T comparable](values []T, allowed ...T) bool {
 		}
 	}
 	return true
+}
+
+// RuleProblem is a reason to refuse an AdmissionRule.
+type RuleProblem struct {
+	// Field is the path of the field, such as spec.expression.
+	Field string
+	// Line and Column are a position within that field's expression. They count from 1, and are
+	// 0 if the problem has no position.
+	Line, Column int
+	Message      string
+}
+
+// Detail returns the message with the position.
+func (p RuleProblem) Detail() string {
+	if p.Line == 0 {
+		return p.Message
+	}
+	return fmt.Sprintf("line %d, column %d: %s", p.Line, p.Column, p.Message)
+}
+
+// maxOwnID keeps the name usable as a label value.
+const maxOwnID = 63
+
+// ValidateOwn is Validate for an AdmissionRule, which must not have the name of one of the catalogue's rules.
+func (c *Catalogue) ValidateOwn(r *Rule) (problems []RuleProblem) {
+	want := func(ok bool, field, message string) {
+		if !ok {
+			problems = append(problems, RuleProblem{Field: field, Message: message})
+		}
+	}
+	_, taken := c.Rule(r.ID)
+	want(idForm.MatchString(r.ID) && len(r.ID) <= maxOwnID, "metadata.name", "must be lowercase words separated by dashes, and at most 63 characters long")
+	want(!taken && r.ID != EngineRule, "metadata.name", "a built-in rule has this name; choose another")
+	want(oneLine(r.Message) && strings.TrimSpace(r.Own.Message) != "", "spec.message", "must be one line of text")
+	want(strings.HasPrefix(r.FieldPath, ".") && pathForm.MatchString(r.FieldPath[1:]), "spec.fieldPath", "must be a path such as .spec.replicas")
+	if _, err := metav1.LabelSelectorAsSelector(r.Own.NamespaceSelector.LabelSelector()); err != nil {
+		want(false, "spec.namespaceSelector", err.Error())
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
+		want(expr.IsIdentifier(name), "spec.live."+name, "the name must be a CEL identifier")
+		want(r.Live[name].Name == "" || r.Live[name].Selector == "", "spec.live."+name, "name and selector cannot both be set")
+	}
+	for i := range r.Variables {
+		problem := r.variableProblem(i)
+		want(problem == "", fmt.Sprintf("spec.variables[%d].name", i), problem)
+	}
+	// Such a rule would fail on every request, because the object is null.
+	idents := r.UsesOf(r.Expression)
+	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !expr.MentionsFree(idents, expr.Self), "spec.expression", "a DELETE request has no self; use oldSelf")
+	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !expr.MentionsFree(idents, expr.OldSelf), "spec.expression", "a CREATE request has no oldSelf; use self")
+	return append(problems, checkExceptions(r)...)
+}
+
+// InSpec changes the fields of a rule file to those of an AdmissionRule.
+func InSpec(problems []RuleProblem) []RuleProblem {
+	for i := range problems {
+		problems[i].Field = "spec." + problems[i].Field
+	}
+	return problems
+}
+
+// VariableField returns the place of a variable's expression in its rule.
+func VariableField(i int) string { return fmt.Sprintf("variables[%d].expression", i) }
+
+// Field returns the place of the read's expression in its rule.
+func (read LiveRead) Field(name string) string {
+	if read.Name != "" {
+		return "live." + name + ".name"
+	}
+	return "live." + name + ".selector"
 }

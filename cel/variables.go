@@ -88,9 +88,9 @@ func (r *Rule) variableProblem(i int) string {
 	return ""
 }
 
-// undefinedVariable returns the first reference to a variable that is not one of those defined, with
+// UndefinedVariable returns the first reference to a variable that is not one of those defined, with
 // its position. CEL itself would report only that the word variables is undeclared.
-func undefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok bool) {
+func UndefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok bool) {
 	for _, found := range expr.References(expression) {
 		if slices.ContainsFunc(defined, func(v Variable) bool { return v.Name == found.Name }) {
 			continue

@@ -14,7 +14,6 @@ import (
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/overloads"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel/internal/expr"
 )
 
@@ -50,14 +49,10 @@ func (r *Rule) UnknownZones() []RuleProblem {
 	return r.findZones(func(zone zoneLiteral) bool { return !isZone(zone.text) && !zone.mayBeMarker }, unknownZone)
 }
 
-// UnknownZones returns those problems of Check that do not keep the rule from being evaluated.
-func (RuleChecker) UnknownZones(a *v1alpha1.AdmissionRule) []RuleProblem {
-	return OwnRule(a).zoneProblems()
-}
+func (r *Rule) zoneProblems() []RuleProblem { return InSpec(r.UnknownZones()) }
 
-func (r *Rule) zoneProblems() []RuleProblem { return inSpec(r.UnknownZones()) }
-
-func (r *Rule) zoneWarnings() []RuleProblem {
+// ZoneWarnings returns the time zones that are probably mistakes.
+func (r *Rule) ZoneWarnings() []RuleProblem {
 	return slices.Concat(
 		r.findZones(func(zone zoneLiteral) bool { return !isZone(zone.text) && zone.mayBeMarker }, unknownZone),
 		r.findZones(func(zone zoneLiteral) bool { return zone.text == localZone }, "the time zone %q is UTC in the webhook; "+zoneAdvice))
@@ -84,7 +79,7 @@ func (r *Rule) findZones(isWrong func(zone zoneLiteral) bool, format string) (pr
 		return parsed.Expr()
 	}
 	for i, v := range r.Variables {
-		if root := check(variableField(i), v.Expression); root != nil {
+		if root := check(VariableField(i), v.Expression); root != nil {
 			for _, l := range literalsOf(root, variables) {
 				l.id, l.mayBeMarker = 0, l.mayBeMarker || root.Kind() == ast.CallKind
 				if !slices.Contains(variables[v.Name], l) { // The list could otherwise double with each variable.
@@ -96,7 +91,7 @@ func (r *Rule) findZones(isWrong func(zone zoneLiteral) bool, format string) (pr
 	check("expression", r.Expression)
 	check("messageExpression", r.MessageExpression)
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
-		check(r.Live[name].field(name), cmp.Or(r.Live[name].Name, r.Live[name].Selector))
+		check(r.Live[name].Field(name), cmp.Or(r.Live[name].Name, r.Live[name].Selector))
 	}
 	return problems
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/generate"
+	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/internal/admission/builtin"
 )
 
@@ -87,13 +88,13 @@ func (o *ownRule) errorsOf(fsys fs.FS, found []cel.RuleProblem) error {
 	return errors.Join(problems...)
 }
 
-var ruleChecker = sync.OnceValues(func() (cel.RuleChecker, error) {
+var ruleChecker = sync.OnceValues(func() (lint.RuleChecker, error) {
 	builtIn, err := builtin.Load()
 	if err != nil {
-		return cel.RuleChecker{}, err
+		return lint.RuleChecker{}, err
 	}
 	crds, err := quorateCRDs()
-	return cel.RuleChecker{BuiltIn: builtIn, CRDs: crds}, err
+	return lint.RuleChecker{BuiltIn: builtIn, CRDs: crds}, err
 })
 
 // ReadOwnRules returns the AdmissionRules of a folder.

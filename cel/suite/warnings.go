@@ -4,6 +4,7 @@ import (
 	"io/fs"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/lint"
 )
 
 // place returns where a problem of an AdmissionRule is in its file.
@@ -28,7 +29,7 @@ func (r *runner) warnOfRule(f *Folder, rule *cel.Rule, place placers) {
 	if rule.Own != nil {
 		prefix = "spec."
 	}
-	for _, p := range append(rule.Warnings(f.Catalogue.Group, f.CRDs), rule.UnknownZones()...) {
+	for _, p := range append(lint.Warnings(rule, f.Catalogue.Group, f.CRDs), rule.UnknownZones()...) {
 		r.warn(place(splitPath(p.Field)...).position(p.Line, p.Column), prefix+p.Field+": "+p.Message)
 	}
 }

@@ -7,8 +7,11 @@ import (
 	"testing"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/diff"
+	"sigs.k8s.io/yaml"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/rules"
@@ -89,4 +92,14 @@ func NewEngine(t testing.TB, c *cel.Catalogue, crds ...*apiextensionsv1.CustomRe
 		t.Fatal(err)
 	}
 	return e
+}
+
+// AdmissionRule is a rule for Etcds, with the fields of spec replaced.
+func AdmissionRule(t *testing.T, name, spec string) *v1alpha1.AdmissionRule {
+	t.Helper()
+	rule := &v1alpha1.AdmissionRule{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: v1alpha1.AdmissionRuleSpec{Resource: "etcds", Expression: "false", Message: "No."}}
+	if err := yaml.UnmarshalStrict([]byte(spec), &rule.Spec); err != nil {
+		t.Fatal(err)
+	}
+	return rule
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/internal/admission/builtin"
 	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/internal/kube"
@@ -62,18 +63,18 @@ func expectBypasses(rules *userrules.Store, metrics *webhooks.Metrics) {
 }
 
 // newEngine compiles the built-in rules, once for the gate and the controllers.
-func newEngine() (*cel.Engine, cel.RuleChecker, error) {
+func newEngine() (*cel.Engine, lint.RuleChecker, error) {
 	catalogue, err := builtin.Load()
 	if err != nil {
-		return nil, cel.RuleChecker{}, err
+		return nil, lint.RuleChecker{}, err
 	}
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
-		return nil, cel.RuleChecker{}, fmt.Errorf("load the CRDs: %w", err)
+		return nil, lint.RuleChecker{}, fmt.Errorf("load the CRDs: %w", err)
 	}
 	engine, err := cel.New(catalogue, crds)
 	if err != nil {
-		return nil, cel.RuleChecker{}, fmt.Errorf("compile the rules: %w", err)
+		return nil, lint.RuleChecker{}, fmt.Errorf("compile the rules: %w", err)
 	}
-	return engine, cel.RuleChecker{BuiltIn: catalogue, CRDs: crds}, nil
+	return engine, lint.RuleChecker{BuiltIn: catalogue, CRDs: crds}, nil
 }

@@ -1,4 +1,4 @@
-package cel
+package lint
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
 	"sigs.k8s.io/yaml"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
 	"github.com/quorate/quorate/cel/internal/expr"
 )
@@ -61,7 +62,7 @@ func storedSchema(group, resource string, crds []*apiextensionsv1.CustomResource
 
 // probe is what all scenarios of a rule share.
 type probe struct {
-	rule   *Rule
+	rule   *cel.Rule
 	parsed map[string]*ast.AST
 	// self is the schema at the rule's path, and live has those of the live variables.
 	self   *schemaNode
@@ -73,7 +74,7 @@ type probe struct {
 }
 
 // newProbe returns nil if the rule's schema is not known.
-func newProbe(r *Rule, resource string, schemaOf func(resource string) *schemaNode) *probe {
+func newProbe(r *cel.Rule, resource string, schemaOf func(resource string) *schemaNode) *probe {
 	p := &probe{rule: r, parsed: map[string]*ast.AST{}, self: schemaOf(resource), live: map[string]*schemaNode{},
 		names: map[string]string{}, folded: map[string]ref.Val{}}
 	if p.self == nil {
@@ -82,7 +83,7 @@ func newProbe(r *Rule, resource string, schemaOf func(resource string) *schemaNo
 	for _, name := range crdschema.Steps(r.Path) {
 		p.self = new(p.self.Properties[name])
 	}
-	for field, text := range r.expressions() {
+	for field, text := range expressionsOf(r) {
 		if text != "" {
 			p.parsed[field], _ = expr.Parse(text) // Compiling the rule reports a syntax error.
 			p.callsValue = p.callsValue || strings.Contains(text, "value(")
@@ -99,9 +100,9 @@ func newProbe(r *Rule, resource string, schemaOf func(resource string) *schemaNo
 func (s *scenario) root(name string) symbol {
 	switch name {
 	case expr.Self:
-		return symbol{name: name, schema: s.self, isAbsent: s.operation == Delete}
+		return symbol{name: name, schema: s.self, isAbsent: s.operation == cel.Delete}
 	case expr.OldSelf:
-		return symbol{name: name, schema: s.self, isAbsent: s.operation == Create}
+		return symbol{name: name, schema: s.self, isAbsent: s.operation == cel.Create}
 	case admissioncel.RequestVarName:
 		return symbol{name: name, schema: requestNode()}
 	}
@@ -117,10 +118,10 @@ func (s *scenario) child(parent, key symbol, isRead bool) symbol {
 	}
 	switch {
 	case parent.name == expr.Variables:
-		return s.valueOf(variableField(slices.IndexFunc(s.rule.Variables, func(v Variable) bool { return v.Name == string(name) })))
+		return s.valueOf(cel.VariableField(slices.IndexFunc(s.rule.Variables, func(v cel.Variable) bool { return v.Name == string(name) })))
 	case parent.name == expr.Live:
 		read := s.rule.Live[string(name)]
-		v.schema, v.mayBeAbsent, v.failures = s.live[string(name)], read.Name != "", s.valueOf(read.field(string(name))).failures
+		v.schema, v.mayBeAbsent, v.failures = s.live[string(name)], read.Name != "", s.valueOf(read.Field(string(name))).failures
 	case v.name == "request.operation":
 		return constant(types.String(s.operation))
 	case len(parent.items) > 0:
@@ -136,7 +137,7 @@ func (s *scenario) child(parent, key symbol, isRead bool) symbol {
 	default:
 		if property, ok := node.Properties[string(name)]; ok {
 			// The API server drops the status of a new object after it has set the defaults.
-			isLater := s.operation == Create && s.rule.Path == "" && (v.name == "self.status" || v.name == "self.metadata.resourceVersion")
+			isLater := s.operation == cel.Create && s.rule.Path == "" && (v.name == "self.status" || v.name == "self.metadata.resourceVersion")
 			v.schema, v.mayBeAbsent = &property, isLater || property.Default == nil && !slices.Contains(node.Required, string(name))
 		}
 	}
@@ -208,9 +209,9 @@ func (s *scenario) read(whole, root ast.Expr, path []selection, bound bindings) 
 	}
 	switch {
 	case isOfNull: // No value of a field stands for an object that does not exist.
-		return symbol{failures: []RuleProblem{s.unguarded(whole, guardFrom, "")}}
+		return symbol{failures: []cel.RuleProblem{s.unguarded(whole, guardFrom, "")}}
 	case hasFailed:
-		return symbol{failures: []RuleProblem{s.unguarded(whole, guardFrom, s.fallback(whole, v.schema))}}
+		return symbol{failures: []cel.RuleProblem{s.unguarded(whole, guardFrom, s.fallback(whole, v.schema))}}
 	case path[len(path)-1].isTest:
 		return boolean(s.isPresent(v))
 	}

@@ -1,4 +1,4 @@
-package cel
+package lint
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/common/types/traits"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
 )
 
@@ -31,7 +32,7 @@ type symbol struct {
 	// isAbsent is true for null and optional.none(). mayBeAbsent is true if that is not known.
 	isAbsent, mayBeAbsent bool
 	// failures are set if the value is the error of these reads.
-	failures []RuleProblem
+	failures []cel.RuleProblem
 }
 
 func constant(v ref.Val) symbol {
@@ -111,7 +112,7 @@ func (s *scenario) eval(e ast.Expr, bound bindings) symbol {
 	return s.call(e.AsCall(), bound)
 }
 
-func (s *scenario) evalAll(list []ast.Expr, bound bindings) (values []symbol, failures []RuleProblem) {
+func (s *scenario) evalAll(list []ast.Expr, bound bindings) (values []symbol, failures []cel.RuleProblem) {
 	for _, e := range list {
 		v := s.eval(e, bound)
 		values, failures = append(values, v), union(failures, v.failures)
@@ -119,8 +120,8 @@ func (s *scenario) evalAll(list []ast.Expr, bound bindings) (values []symbol, fa
 	return values, failures
 }
 
-func union(a, b []RuleProblem) []RuleProblem {
-	return slices.Concat(a, slices.DeleteFunc(slices.Clone(b), func(p RuleProblem) bool { return slices.Contains(a, p) }))
+func union(a, b []cel.RuleProblem) []cel.RuleProblem {
+	return slices.Concat(a, slices.DeleteFunc(slices.Clone(b), func(p cel.RuleProblem) bool { return slices.Contains(a, p) }))
 }
 
 func (s *scenario) list(list ast.ListExpr, bound bindings) symbol {
@@ -214,7 +215,7 @@ func (s *scenario) call(call ast.CallExpr, bound bindings) symbol {
 	}
 	if function == "value" && len(values) == 1 && values[0].isAbsent {
 		optional := s.text(args[0])
-		return symbol{failures: []RuleProblem{s.problem(args[0], optional+" can be empty", "first test "+optional+".hasValue()")}}
+		return symbol{failures: []cel.RuleProblem{s.problem(args[0], optional+" can be empty", "first test "+optional+".hasValue()")}}
 	}
 	return s.apply(function, call.IsMemberFunction(), values)
 }
@@ -309,8 +310,7 @@ func (p *probe) nameOf(function string, args []symbol) string {
 // or an empty optional.
 func fold(function string, isMember bool, args []symbol) ref.Val {
 	values, ok := constantsOf(args)
-	env, err := userRuleEnv()
-	if !ok || len(values) == 0 || err != nil {
+	if !ok || len(values) == 0 {
 		return nil
 	}
 	factory, vars := ast.NewExprFactory(), map[string]any{}
@@ -323,7 +323,7 @@ func fold(function string, isMember bool, args []symbol) ref.Val {
 	if isMember {
 		call = factory.NewMemberCall(1, function, idents[0], idents[1:]...)
 	}
-	program, err := env.PlanProgram(ast.NewAST(call, ast.NewSourceInfo(nil)))
+	program, err := expr.BaseEnvSet().StoredExpressionsEnv().PlanProgram(ast.NewAST(call, ast.NewSourceInfo(nil)))
 	if err != nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package cel_test
+package lint_test
 
 import (
 	"fmt"
@@ -14,21 +14,23 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 	"github.com/quorate/quorate/manifests"
 )
 
-func checkerOfCRDs(t *testing.T) cel.RuleChecker {
+func checkerOfCRDs(t *testing.T) lint.RuleChecker {
 	t.Helper()
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return cel.RuleChecker{BuiltIn: &cel.Catalogue{}, CRDs: crds}
+	return lint.RuleChecker{BuiltIn: &cel.Catalogue{}, CRDs: crds}
 }
 
 func TestWarningOfAnUnguardedRead(t *testing.T) {
-	rule := admissionRule(t, "r", `expression: "self.spec.replicas == 1\n|| self.spec.etcd.version == oldSelf.spec.etcd.version"`)
+	rule := ruletest.AdmissionRule(t, "r", `expression: "self.spec.replicas == 1\n|| self.spec.etcd.version == oldSelf.spec.etcd.version"`)
 	const text = "spec.expression: line 2, column %d: %[2]s.spec.etcd.version can be absent, and the rule then cannot be evaluated; " +
 		"write %[2]s.spec.?etcd.?version.orValue('')\n"
 	var got string
@@ -118,7 +120,7 @@ func TestGuards(t *testing.T) {
 		{"messageExpression: self.spec.etcd.version\n", "!has(self.spec.etcd)", "self.spec.?etcd.?version.orValue('')"},
 	} {
 		t.Run(tt.expression, func(t *testing.T) {
-			rule := admissionRule(t, "r", tt.spec+fmt.Sprintf("expression: %q", tt.expression))
+			rule := ruletest.AdmissionRule(t, "r", tt.spec+fmt.Sprintf("expression: %q", tt.expression))
 			if problems := checker.Check(rule); problems != nil {
 				t.Fatal(problems)
 			}
@@ -132,7 +134,7 @@ func TestGuards(t *testing.T) {
 			if !strings.HasPrefix(strings.TrimPrefix(tt.want, "has("), "self.") {
 				return
 			}
-			guarded := admissionRule(t, "r", tt.spec+fmt.Sprintf("expression: %q", tt.want+" == "+tt.want))
+			guarded := ruletest.AdmissionRule(t, "r", tt.spec+fmt.Sprintf("expression: %q", tt.want+" == "+tt.want))
 			guarded.Spec.MessageExpression = ""
 			if problems := append(checker.Check(guarded), checker.Warnings(guarded)...); problems != nil {
 				t.Errorf("the guarded form has the problems %v", problems)
@@ -141,23 +143,12 @@ func TestGuards(t *testing.T) {
 	}
 }
 
-// The warnings assume that the webhook leaves out these fields.
-func TestEmptyFieldsOfARequestAreAbsent(t *testing.T) {
-	const expression = "expression: has(request.subResource) || has(request.requestSubResource) || has(request.userInfo.extra)"
-	request := scaleIn(t, nil)
-	request.Subresource = cel.Main
-	f, _ := cel.CompileUserRule(admissionRule(t, "r", expression+" || has(request.userInfo.uid)")).Violation(t.Context(), request)
-	if f.Outcome != cel.Deny {
-		t.Errorf("got %+v, want all fields to be absent", f)
-	}
-}
-
 func TestSearchForReadsIsBounded(t *testing.T) {
 	var terms []string
 	for i := range 60 {
 		terms = append(terms, fmt.Sprintf("(!self.metadata.?labels.?k%d.hasValue() || self.metadata.labels.k%[1]d == 'v')", i))
 	}
-	rule := admissionRule(t, "r", fmt.Sprintf("expression: %q", "self.spec.paused && "+strings.Join(terms, " && ")))
+	rule := ruletest.AdmissionRule(t, "r", fmt.Sprintf("expression: %q", "self.spec.paused && "+strings.Join(terms, " && ")))
 	if got := checkerOfCRDs(t).Warnings(rule); len(got) != 1 {
 		t.Errorf("got %v, want only the warning of spec.paused", got)
 	}
@@ -168,7 +159,7 @@ func TestSearchIsBoundedForNestedLists(t *testing.T) {
 	for i := range 31 {
 		spec += fmt.Sprintf("- {name: v%d, expression: '[variables.v%d, variables.v%[2]d]'}\n", i+1, i)
 	}
-	checker, rule := checkerOfCRDs(t), admissionRule(t, "r", spec)
+	checker, rule := checkerOfCRDs(t), ruletest.AdmissionRule(t, "r", spec)
 	done := make(chan []cel.RuleProblem, 1)
 	go func() { done <- checker.Warnings(rule) }()
 	select {
@@ -195,7 +186,7 @@ func TestZonesInBranches(t *testing.T) {
 		{"'Berlin'", "variables.v == 'Berlin' ? 'Europe/Berlin' : 'UTC'", ""},
 	} {
 		const spec = "variables: [{name: v, expression: %q}]\nexpression: %q"
-		rule, got := admissionRule(t, "r", fmt.Sprintf(spec, tt.variable, "now.getHours("+tt.zone+") > 0")), ""
+		rule, got := ruletest.AdmissionRule(t, "r", fmt.Sprintf(spec, tt.variable, "now.getHours("+tt.zone+") > 0")), ""
 		for kind, problems := range map[string][]cel.RuleProblem{"refusal": checker.Check(rule), "warning": checker.Warnings(rule)} {
 			for _, p := range problems {
 				message, _, _ := strings.Cut(p.Message, ";")
@@ -216,7 +207,7 @@ func TestOurRulesHaveNoWarning(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range catalogue.Rules {
-			for _, p := range r.Warnings(catalogue.Group, checker.CRDs) {
+			for _, p := range lint.Warnings(r, catalogue.Group, checker.CRDs) {
 				t.Errorf("%s: %s: %s", r.File, p.Field, p.Detail())
 			}
 		}
@@ -238,7 +229,7 @@ func TestOurRulesHaveNoWarning(t *testing.T) {
 		}
 		return err
 	}
-	for _, root := range []string{"rules/samples", "../manifests/samples", "../docs", "../README.md"} {
+	for _, root := range []string{"../rules/samples", "../../manifests/samples", "../../docs", "../../README.md"} {
 		if err := filepath.WalkDir(root, check); err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package cel
+package lint
 
 import (
 	"fmt"
@@ -11,11 +11,12 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/parser"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // unguarded describes a read, and its form with optional selections from an index on. Without a fallback, it advises a guard.
-func (s *scenario) unguarded(read ast.Expr, guardFrom int, fallback string) RuleProblem {
+func (s *scenario) unguarded(read ast.Expr, guardFrom int, fallback string) cel.RuleProblem {
 	root, path := splitRead(read)
 	written := s.text(root)
 	guarded, guard := written, ""
@@ -51,14 +52,14 @@ func (s *scenario) unguarded(read ast.Expr, guardFrom int, fallback string) Rule
 }
 
 // problem has the position of a read's root.
-func (s *scenario) problem(read ast.Expr, cause, advice string) RuleProblem {
+func (s *scenario) problem(read ast.Expr, cause, advice string) cel.RuleProblem {
 	effect := "the rule then cannot be evaluated"
 	if s.field == "messageExpression" {
 		effect = "the fixed message is then used"
 	}
 	root, _ := splitRead(read)
 	at := s.parsed[s.field].SourceInfo().GetStartLocation(root.ID())
-	return RuleProblem{s.field, at.Line(), at.Column() + 1, fmt.Sprintf("%s, and %s; %s", cause, effect, advice)}
+	return cel.RuleProblem{Field: s.field, Line: at.Line(), Column: at.Column() + 1, Message: fmt.Sprintf("%s, and %s; %s", cause, effect, advice)}
 }
 
 // text returns an expression in a form that a selection can follow.

@@ -1,42 +1,35 @@
-package cel
+package lint
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // Warnings returns the likely mistakes of a rule that Check accepts, such as the read of an optional
 // field without a guard. They are no reason to refuse the rule. The time that it takes is bounded.
-func (c RuleChecker) Warnings(a *v1alpha1.AdmissionRule) []RuleProblem {
-	return inSpec(OwnRule(a).Warnings(v1alpha1.Group, c.CRDs))
-}
-
-func inSpec(problems []RuleProblem) []RuleProblem {
-	for i := range problems {
-		problems[i].Field = "spec." + problems[i].Field
-	}
-	return problems
+func (c RuleChecker) Warnings(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
+	return cel.InSpec(Warnings(cel.OwnRule(a), v1alpha1.Group, c.CRDs))
 }
 
 // Warnings is RuleChecker.Warnings for any rule of an API group. The fields are those of a rule
 // file. Reads are checked only for the resources that have one of the CRDs.
-func (r *Rule) Warnings(group string, crds []*apiextensionsv1.CustomResourceDefinition) []RuleProblem {
-	var all []RuleProblem
+func Warnings(r *cel.Rule, group string, crds []*apiextensionsv1.CustomResourceDefinition) []cel.RuleProblem {
+	var all []cel.RuleProblem
 	for _, resource := range r.AppliesTo() {
-		all = append(all, r.unguardedReads(resource, func(resource string) *schemaNode { return storedSchema(group, resource, crds) })...)
+		all = append(all, unguardedReads(r, resource, func(resource string) *schemaNode { return storedSchema(group, resource, crds) })...)
 	}
-	slices.SortFunc(all, func(a, b RuleProblem) int {
+	slices.SortFunc(all, func(a, b cel.RuleProblem) int {
 		return cmp.Or(cmp.Compare(a.Field, b.Field), a.Line-b.Line, a.Column-b.Column, cmp.Compare(a.Message, b.Message))
 	})
 	// One read can lack several fields on its path.
-	all = slices.CompactFunc(all, func(a, b RuleProblem) bool { return a.Field == b.Field && a.Line == b.Line && a.Column == b.Column })
-	return append(all, r.zoneWarnings()...)
+	all = slices.CompactFunc(all, func(a, b cel.RuleProblem) bool { return a.Field == b.Field && a.Line == b.Line && a.Column == b.Column })
+	return append(all, r.ZoneWarnings()...)
 }
 
 // The steps of evaluation that the search for one absent field, and for all of them, may take. A
@@ -48,14 +41,14 @@ const (
 
 // unguardedReads takes each optional field that the rule reads to be absent, and looks for outcomes
 // of the rule's other conditions with which that read decides the result. So it does not matter how a guard is written.
-func (r *Rule) unguardedReads(resource string, schemaOf func(resource string) *schemaNode) (found []RuleProblem) {
+func unguardedReads(r *cel.Rule, resource string, schemaOf func(resource string) *schemaNode) (found []cel.RuleProblem) {
 	p := newProbe(r, resource, schemaOf)
 	if p == nil {
 		return nil
 	}
 	left := stepsPerRule
 	for _, operation := range r.RunsOn() {
-		if operation == Create && r.In(LayerCRD) && r.Mentions(expr.OldSelf) {
+		if operation == cel.Create && r.In(cel.LayerCRD) && r.Mentions(expr.OldSelf) {
 			continue
 		}
 		survey := &scenario{probe: p, operation: operation, isSurvey: true, steps: stepsPerField}
@@ -82,7 +75,7 @@ func (r *Rule) unguardedReads(resource string, schemaOf func(resource string) *s
 // of the conditions that the evaluation has met so far.
 type scenario struct {
 	*probe
-	operation Operation
+	operation cel.Operation
 	absent    string
 	// choices are the outcomes of those conditions, in the order in which they are met.
 	choices []bool
@@ -100,13 +93,13 @@ type scenario struct {
 }
 
 // run returns the reads that keep the rule from giving its verdict or its message.
-func (s *scenario) run() []RuleProblem {
+func (s *scenario) run() []cel.RuleProblem {
 	s.met, s.isVoid, s.chosen, s.values = 0, false, map[string]bool{}, map[string]symbol{}
 	verdict := s.valueOf("expression")
 	if verdict.failures != nil || !s.isSurvey && s.isTrue(verdict) {
 		return verdict.failures
 	}
-	var failures []RuleProblem
+	var failures []cel.RuleProblem
 	for _, failure := range s.valueOf("messageExpression").failures {
 		if failure.Field == "messageExpression" { // A variable's read is reported if the verdict depends on it.
 			failures = append(failures, failure)
@@ -139,24 +132,14 @@ func (s *scenario) choose(condition string) bool {
 	return outcome
 }
 
-func variableField(i int) string { return fmt.Sprintf("variables[%d].expression", i) }
-
-// expressions returns the text of each of the rule's expressions by its field.
-func (r *Rule) expressions() map[string]string {
+// expressionsOf returns the text of each of the rule's expressions by its field.
+func expressionsOf(r *cel.Rule) map[string]string {
 	all := map[string]string{"expression": r.Expression, "messageExpression": r.MessageExpression}
 	for i, v := range r.Variables {
-		all[variableField(i)] = v.Expression
+		all[cel.VariableField(i)] = v.Expression
 	}
 	for name, read := range r.Live {
-		all[read.field(name)] = cmp.Or(read.Name, read.Selector)
+		all[read.Field(name)] = cmp.Or(read.Name, read.Selector)
 	}
 	return all
-}
-
-// field returns the place of the read's expression in its rule.
-func (read LiveRead) field(name string) string {
-	if read.Name != "" {
-		return "live." + name + ".name"
-	}
-	return "live." + name + ".selector"
 }

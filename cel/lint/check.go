@@ -1,4 +1,5 @@
-package cel
+// Package lint finds the mistakes in a rule before a request does: wrong types, excessive cost, and reads of fields that can be absent.
+package lint
 
 import (
 	"cmp"
@@ -16,53 +17,34 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel/model"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/library"
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
-	"github.com/quorate/quorate/cel/internal/expr"
 )
-
-// RuleProblem is a reason to refuse an AdmissionRule.
-type RuleProblem struct {
-	// Field is the path of the field, such as spec.expression.
-	Field string
-	// Line and Column are a position within that field's expression. They count from 1, and are
-	// 0 if the problem has no position.
-	Line, Column int
-	Message      string
-}
-
-// Detail returns the message with the position.
-func (p RuleProblem) Detail() string {
-	if p.Line == 0 {
-		return p.Message
-	}
-	return fmt.Sprintf("line %d, column %d: %s", p.Line, p.Column, p.Message)
-}
 
 // RuleChecker checks AdmissionRules before they are stored. It is safe for concurrent use.
 type RuleChecker struct {
 	// BuiltIn are the rules whose names are taken.
-	BuiltIn *Catalogue
+	BuiltIn *cel.Catalogue
 	// CRDs are Quorate's. Their schemas give the variables their types and sizes.
 	CRDs []*apiextensionsv1.CustomResourceDefinition
 }
 
 // Check returns the problems of a rule that has passed schema validation. It finds unknown fields and
 // wrong types in the expressions, and limits their estimated cost as the API server does for a CRD rule.
-func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []RuleProblem {
-	r := OwnRule(a)
-	problems := c.checkFields(r)
+func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
+	r := cel.OwnRule(a)
+	problems := c.BuiltIn.ValidateOwn(r)
 	if len(problems) > 0 {
 		return problems
 	}
 	x, err := c.newTypeChecker(r)
 	if err != nil {
-		return []RuleProblem{{Field: "spec.resource", Message: err.Error()}}
+		return []cel.RuleProblem{{Field: "spec.resource", Message: err.Error()}}
 	}
 	withoutVariables := *x // The objects are read before any variable is known.
 	for i, v := range r.Variables {
@@ -84,42 +66,10 @@ func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []RuleProblem {
 	if len(problems) > 0 {
 		return problems
 	}
-	if _, err := compileGateRule(r); err != nil {
-		return []RuleProblem{{Field: "spec", Message: err.Error()}}
+	if err := cel.CompileUserRule(a).Err; err != nil {
+		return []cel.RuleProblem{{Field: "spec", Message: err.Error()}}
 	}
-	return r.zoneProblems()
-}
-
-// maxOwnID keeps the name usable as a label value.
-const maxOwnID = 63
-
-func (c RuleChecker) checkFields(r *Rule) (problems []RuleProblem) {
-	want := func(ok bool, field, message string) {
-		if !ok {
-			problems = append(problems, RuleProblem{Field: field, Message: message})
-		}
-	}
-	_, taken := c.BuiltIn.Rule(r.ID)
-	want(idForm.MatchString(r.ID) && len(r.ID) <= maxOwnID, "metadata.name", "must be lowercase words separated by dashes, and at most 63 characters long")
-	want(!taken && r.ID != EngineRule, "metadata.name", "a built-in rule has this name; choose another")
-	want(oneLine(r.Message) && strings.TrimSpace(r.Own.Message) != "", "spec.message", "must be one line of text")
-	want(strings.HasPrefix(r.FieldPath, ".") && pathForm.MatchString(r.FieldPath[1:]), "spec.fieldPath", "must be a path such as .spec.replicas")
-	if _, err := metav1.LabelSelectorAsSelector(r.Own.NamespaceSelector.LabelSelector()); err != nil {
-		want(false, "spec.namespaceSelector", err.Error())
-	}
-	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
-		want(expr.IsIdentifier(name), "spec.live."+name, "the name must be a CEL identifier")
-		want(r.Live[name].Name == "" || r.Live[name].Selector == "", "spec.live."+name, "name and selector cannot both be set")
-	}
-	for i := range r.Variables {
-		problem := r.variableProblem(i)
-		want(problem == "", fmt.Sprintf("spec.variables[%d].name", i), problem)
-	}
-	// Such a rule would fail on every request, because the object is null.
-	idents := r.UsesOf(r.Expression)
-	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !expr.MentionsFree(idents, expr.Self), "spec.expression", "a DELETE request has no self; use oldSelf")
-	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !expr.MentionsFree(idents, expr.OldSelf), "spec.expression", "a CREATE request has no oldSelf; use self")
-	return append(problems, checkExceptions(r)...)
+	return c.UnknownZones(a)
 }
 
 // typeChecker compiles expressions with the types of the schemas.
@@ -128,7 +78,7 @@ type typeChecker struct {
 	// roots are the types of the variables.
 	roots map[string]*apiservercel.DeclType
 	// variables are those that were declared so far, and variablesCost is the sum of their estimates.
-	variables     []Variable
+	variables     []cel.Variable
 	variablesCost uint64
 }
 
@@ -138,7 +88,7 @@ const (
 	assumedSize      = 256
 )
 
-func (c RuleChecker) newTypeChecker(r *Rule) (*typeChecker, error) {
+func (c RuleChecker) newTypeChecker(r *cel.Rule) (*typeChecker, error) {
 	self, err := c.objectType(r.Resource)
 	if err != nil {
 		return nil, err
@@ -154,10 +104,7 @@ func (c RuleChecker) newTypeChecker(r *Rule) (*typeChecker, error) {
 		}
 		fields[name] = apiservercel.NewDeclField(name, t, true, nil, nil)
 	}
-	live := apiservercel.NewObjectType(liveType.TypeName(), fields)
-	env, err := newTypedGateEnv(self.CelType(), []*apiservercel.DeclType{self, live, factsType},
-		webhookVariables(celgo.Variable(expr.Live, live.CelType()))...)
-	roots := map[string]*apiservercel.DeclType{expr.Self: self, expr.OldSelf: self, expr.Live: live, FactsVar: factsType}
+	env, roots, err := cel.TypedEnv(self, fields)
 	return &typeChecker{env: env, roots: roots}, err
 }
 
@@ -210,20 +157,20 @@ func (c RuleChecker) objectType(resource string) (*apiservercel.DeclType, error)
 	return model.SchemaDeclType(structural, false).MaybeAssignTypeName(crd.Spec.Names.Kind), nil
 }
 
-func (x *typeChecker) check(field, expression string, want *celgo.Type) []RuleProblem {
+func (x *typeChecker) check(field, expression string, want *celgo.Type) []cel.RuleProblem {
 	_, _, problems := x.compile(field, expression, want)
 	return problems
 }
 
 // declare checks a variable, and makes it known to the later expressions.
-func (x *typeChecker) declare(field string, v Variable) []RuleProblem {
+func (x *typeChecker) declare(field string, v cel.Variable) []cel.RuleProblem {
 	checked, cost, problems := x.compile(field, v.Expression, nil)
 	if len(problems) > 0 {
 		return problems
 	}
 	env, err := x.env.Extend(celgo.Variable(v.Reference(), checked.OutputType()))
 	if err != nil {
-		return []RuleProblem{{Field: field, Message: err.Error()}}
+		return []cel.RuleProblem{{Field: field, Message: err.Error()}}
 	}
 	x.env, x.variables, x.variablesCost = env, append(x.variables, v), cost
 	bound := x.boundOf(checked.NativeRep().Expr())
@@ -265,30 +212,32 @@ func (x *typeChecker) boundOf(e ast.Expr) *apiservercel.DeclType {
 }
 
 // compile returns an expression with its estimated cost, which includes that of the declared variables. A nil want accepts any type.
-func (x *typeChecker) compile(field, expression string, want *celgo.Type) (_ *celgo.Ast, cost uint64, problems []RuleProblem) {
-	if problem, ok := undefinedVariable(expression, x.variables); ok {
+func (x *typeChecker) compile(field, expression string, want *celgo.Type) (_ *celgo.Ast, cost uint64, problems []cel.RuleProblem) {
+	if problem, ok := cel.UndefinedVariable(expression, x.variables); ok {
 		problem.Field = field
-		return nil, 0, []RuleProblem{problem}
+		return nil, 0, []cel.RuleProblem{problem}
 	}
 	checked, issues := x.env.Compile(expression)
 	for _, e := range issues.Errors() {
-		problems = append(problems, RuleProblem{field, max(e.Location.Line(), 1), max(e.Location.Column(), 0) + 1, e.Message})
+		line, column := max(e.Location.Line(), 1), max(e.Location.Column(), 0)+1
+		problems = append(problems, cel.RuleProblem{Field: field, Line: line, Column: column, Message: e.Message})
 	}
 	if len(problems) > 0 {
 		return nil, 0, problems
 	}
 	if got := checked.OutputType(); want != nil && !got.IsExactType(want) && !got.IsExactType(celgo.DynType) {
-		return nil, 0, []RuleProblem{{field, 1, 1, fmt.Sprintf("the expression must return a %s, but returns %s", want, got)}}
+		message := fmt.Sprintf("the expression must return a %s, but returns %s", want, got)
+		return nil, 0, []cel.RuleProblem{{Field: field, Line: 1, Column: 1, Message: message}}
 	}
 	cost, err := x.cost(checked)
 	if err != nil {
-		return nil, 0, []RuleProblem{{Field: field, Message: err.Error()}}
+		return nil, 0, []cel.RuleProblem{{Field: field, Message: err.Error()}}
 	}
 	if cost += min(x.variablesCost, math.MaxUint64-cost); cost > validation.StaticEstimatedCostLimit {
 		line, column := outermostLoop(checked)
 		message := fmt.Sprintf("the estimated cost is %d, and the limit is %d; use fewer nested loops",
 			cost, validation.StaticEstimatedCostLimit)
-		return nil, 0, []RuleProblem{{field, line, column, message}}
+		return nil, 0, []cel.RuleProblem{{Field: field, Line: line, Column: column, Message: message}}
 	}
 	return checked, cost, nil
 }
@@ -342,4 +291,9 @@ func (x *typeChecker) EstimateSize(node checker.AstNode) *checker.SizeEstimate {
 // EstimateCallCost implements checker.CostEstimator. Kubernetes' estimator knows the functions.
 func (*typeChecker) EstimateCallCost(string, string, *checker.AstNode, []checker.AstNode) *checker.CallEstimate {
 	return nil
+}
+
+// UnknownZones returns those problems of Check that do not keep the rule from being evaluated.
+func (RuleChecker) UnknownZones(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
+	return cel.InSpec(cel.OwnRule(a).UnknownZones())
 }
