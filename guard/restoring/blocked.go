@@ -399,11 +399,11 @@ func (r Recovery) Command() string {
 	switch t := r.Target; {
 	case t == nil:
 	case t.Time != nil:
-		args = append(args, "--to-time", t.Time.UTC().Format(time.RFC3339))
+		args = append(args, "--time", t.Time.UTC().Format(time.RFC3339))
 	case t.Revision > 0:
-		args = append(args, "--to-revision", strconv.FormatInt(t.Revision, 10))
+		args = append(args, "--revision", strconv.FormatInt(t.Revision, 10))
 	default:
-		args = append(args, "--to-latest")
+		args = append(args, "--latest")
 	}
 	if len(r.Nodes) == 0 {
 		args = append(args, "--node-endpoint", "ADDRESS")

@@ -10,7 +10,6 @@ import (
 )
 
 // restoreCommand returns a command for a predecessor's last state, which changes no cluster.
-// Programs read it from the status, so the target's flags keep their earlier spelling.
 func restoreCommand(b v1alpha1.Backup, s timeline.State) string {
 	if kindOf(b) == externalKind {
 		return shell.Command("quorate", "backup", "save", externalKind+"/"+b.GetName(), "-n", b.GetNamespace(), "--snapshot", s.Base.Name,
@@ -23,9 +22,9 @@ func restoreCommand(b v1alpha1.Backup, s timeline.State) string {
 	switch {
 	case s.Revision == s.Base.Revision:
 	case s.PrecedesGap:
-		command.Selection = []string{"--to-revision", fmt.Sprint(s.Revision)}
+		command.Selection = []string{"--revision", fmt.Sprint(s.Revision)}
 	default:
-		command.Selection = []string{"--to-latest"}
+		command.Selection = []string{"--latest"}
 	}
 	return command.Plan()
 }

@@ -39,7 +39,7 @@ func TestStatusNamesAnEarlierEtcd(t *testing.T) {
 			if s := status.Snapshots; len(s) != 2 || s[0].OfEarlierEtcd || !s[1].OfEarlierEtcd {
 				t.Errorf("adopted: %t, snapshots: %+v", isAdopted, s)
 			}
-			command := "quorate restore etcd orders -n default --backup nightly --snapshot " + base + " --to-latest --plan"
+			command := "quorate restore etcd orders -n default --backup nightly --snapshot " + base + " --latest --plan"
 			isListed := slices.ContainsFunc(status.EarlierEtcds, func(e v1alpha1.EarlierEtcd) bool { return e.Revision == 101 && e.RestoreCommand == command })
 			isInReady := strings.Contains(meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady).Message, command)
 			if isListed == isAdopted || isInReady == isAdopted {

@@ -41,7 +41,7 @@ func TestRecordingsAreReadOnceNoDiskHasData(t *testing.T) {
 		}
 		f.volumes.Live = fake.NewClientBuilder().Build() // Its scheme has no EtcdBackups.
 		noError(t, f.volumes.RecordDisks(ctx))
-		if !slices.Contains(f.state.RestoreFlags, "--to-latest") {
+		if !slices.Contains(f.state.RestoreFlags, "--latest") {
 			t.Errorf("without a list of the backups, the flags are %q", f.state.RestoreFlags)
 		}
 	}

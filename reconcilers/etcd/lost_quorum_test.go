@@ -198,9 +198,9 @@ func (a onlyAgent) RoundTrip(request *http.Request) (*http.Response, error) {
 }
 
 func TestAdvisedRestoreKeepsTheRecordedChanges(t *testing.T) {
-	for states, flags := range map[string]string{"empty empty empty": "--without-undo --to-latest", "up empty empty": "--recover-quorum"} {
+	for states, flags := range map[string]string{"empty empty empty": "--without-undo --latest", "up empty empty": "--recover-quorum"} {
 		f := withoutQuorum(states, nil)
-		f.state.RestoreFlags = []string{"--to-latest"}
+		f.state.RestoreFlags = []string{"--latest"}
 		noError(t, f.status.Update(t.Context()))
 		if got, want := f.state.Etcd.Status.RecoveryCommand, "quorate restore etcd main -n plant "+flags+" --override --follow"; got != want {
 			t.Errorf("%s: got %q, want %q", states, got, want)

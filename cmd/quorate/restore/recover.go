@@ -218,7 +218,7 @@ func requesterHere() string {
 	if err != nil {
 		host = "an unnamed host"
 	}
-	return name + " on " + host + ", by quorate restore --recover-cluster"
+	return name + " on " + host + ", by quorate restore talos-offline"
 }
 
 // recoverReport shows the job as an operation is shown.
@@ -227,7 +227,7 @@ func recoverReport(w io.Writer) func(running.Progress) {
 	began := metav1.Now()
 	return func(at running.Progress) {
 		shown.Show(&v1alpha1.TalosOperation{
-			ObjectMeta: metav1.ObjectMeta{Name: "recover-cluster", CreationTimestamp: began},
+			ObjectMeta: metav1.ObjectMeta{Name: "talos-offline", CreationTimestamp: began},
 			Spec:       v1alpha1.TalosOperationSpec{EtcdRestore: &v1alpha1.EtcdRestoreSpec{}},
 			Status:     v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhaseRunning, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: at.Step, Message: at.Note}},
 		}, "")

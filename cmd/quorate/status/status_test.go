@@ -134,7 +134,7 @@ func TestTalosClusterWithoutQuorum(t *testing.T) {
 	set(&m.Status.Conditions, "Ready", "False", v1alpha1.ReasonMachineUnreachable, "The node does not respond.")
 	output := serving(c, m, b).run(t, 0, "plant")
 	command := statusscreen.Check(t, output, "quorate restore talos-offline", "Voters needed: 2 of 3", "The node does not respond")
-	expect(t, command, "--store s3://backups/plant", "--to-latest --node-endpoint 192.0.2.1")
+	expect(t, command, "--store s3://backups/plant", "--latest --node-endpoint 192.0.2.1")
 	expect(t, output, "!leader", "!See above")
 
 	b.Status.Snapshots[0].UndoOf = "rewind"

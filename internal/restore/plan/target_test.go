@@ -31,7 +31,7 @@ func TestPlanOfATarget(t *testing.T) {
 	for target, want := range map[*v1alpha1.RestoreTarget][]string{
 		{Time: &metav1.Time{Time: taken.Add(2 * time.Minute)}}: {
 			"Target: revision 13 (2030-01-02T15:06:05Z), built from snapshot " + newest, "Deleted since the target (will be restored): 1 object",
-			"All writes after 2030-01-02T15:06:05Z will be lost (2h1m, 5221 etcd revisions)", "roles are those of the base snapshot", ".com --to-time 2030-01-02T15:06:05Z --node",
+			"All writes after 2030-01-02T15:06:05Z will be lost (2h1m, 5221 etcd revisions)", "roles are those of the base snapshot", ".com --time 2030-01-02T15:06:05Z --node",
 		},
 		{Revision: 5}:  {"Target: revision 5, built from", "All writes after revision 5 will be lost"},
 		{Revision: 15}: {"The target cannot be restored: no snapshot or recorded change leads to revision 15; recorded changes cover", "(TargetNotRestorable)"},

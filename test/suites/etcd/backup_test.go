@@ -206,6 +206,6 @@ func TestNewEtcdFromASnapshot(t *testing.T) {
 		}
 		return nil
 	})
-	source.quorate("restore --etcd main --override --follow --without-undo --snapshot "+name, 0)
+	source.quorate("restore etcd main --override --follow --without-undo --snapshot "+name, 0)
 	source.kept()
 }

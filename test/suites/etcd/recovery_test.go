@@ -152,7 +152,7 @@ func TestSilentMembersAreGivenUpByNameAlone(t *testing.T) {
 	op, err := p.order(nil)
 	must(t, err)
 	p.quorate("operation watch "+op.Name, 1, "Paused", "3 of 3 voters")
-	p.quorate("restore --etcd main --override --recover-quorum --without main-0 --without main-1", 0, "main-0, main-1 are deleted without being inspected")
+	p.quorate("restore etcd main --override --recover-quorum --without main-0 --without main-1", 0, "main-0, main-1 are deleted without being inspected")
 	p.shows("The new cluster accepts writes")
 	up()
 	if p.oneLineage(3) == old {

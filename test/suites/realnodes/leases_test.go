@@ -65,7 +65,7 @@ func TestLeasedKeysOutliveARestore(t *testing.T) {
 	must(t, c.Close())
 	awaitRecording(time.Now().Add(2 * time.Minute))
 
-	typeLine(t, fmt.Sprint("quorate restore etcd leases --override --follow --yes --confirm leases --to-revision ", written.Header.Revision))
+	typeLine(t, fmt.Sprint("quorate restore etcd leases --override --follow --yes --confirm leases --revision ", written.Header.Revision))
 	completed := time.Now()
 	must(t, e.WaitSettled(within(t, limit), 3))
 	c, err = e.Connect(t.Context())

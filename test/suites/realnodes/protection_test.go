@@ -220,7 +220,7 @@ func followAdvice(t *testing.T, e realnode.Etcd) {
 	with, err := images()
 	must(t, err)
 	result, err := shared.Command(within(t, limit), "", filepath.Join(with.programs, "quorate"),
-		"restore", "--etcd", e.Name, "-n", e.Namespace, "--recover-quorum", "--override", "--follow", "--yes", "--confirm", e.Name)
+		"restore", "etcd", e.Name, "-n", e.Namespace, "--recover-quorum", "--override", "--follow", "--yes", "--confirm", e.Name)
 	if err != nil || result.Code != 0 {
 		t.Fatalf("the recovery failed: %v %s%s", err, result.Stdout, result.Stderr)
 	}

@@ -124,7 +124,7 @@ func TestRestoreAfterAllVolumesAreDestroyed(t *testing.T) {
 		}
 		return min(count, len(acknowledged))
 	}
-	restore("--to-latest --without-undo")
+	restore("--latest --without-undo")
 	count := kept(readAllKeys(t, e, 0), 0)
 	if count == 0 {
 		t.Fatal("no key was restored")
@@ -136,7 +136,7 @@ func TestRestoreAfterAllVolumesAreDestroyed(t *testing.T) {
 	}
 
 	// The writer only adds keys, so the state of the moment is the one before the deletion without its later keys.
-	restore("--to-time " + moment.Format(time.RFC3339))
+	restore("--time " + moment.Format(time.RFC3339))
 	got := readAllKeys(t, e, 0)
 	count = kept(got, orderKeys)
 	maps.DeleteFunc(beforeDeletion, func(name, _ string) bool { return name >= fmt.Sprintf("/writer/%08d", count) })

@@ -44,7 +44,7 @@ func (f *factory) restoreToATime(t *testing.T) {
 	f.recorded(t)
 
 	wiped := f.wantWipes(t)
-	said := f.quorate(t, "restore talos -n factory --override --follow --yes --confirm factory --to-time "+moment)
+	said := f.quorate(t, "restore talos -n factory --override --follow --yes --confirm factory --time "+moment)
 	if said = strings.Join(strings.Fields(said), " "); !strings.Contains(said, "("+moment+"). The state before the restore is saved in snapshot") || strings.Contains(said, "may lack the last writes") {
 		t.Errorf("want the time, and a safety snapshot with all writes, got:\n%s", said)
 	}

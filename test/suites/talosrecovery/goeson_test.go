@@ -26,7 +26,7 @@ func TestCommandGoesOn(t *testing.T) {
 	lift := s.unrecovered("cp-1")
 	defer lift()
 
-	said := s.types(t, yes, "restore", "--live", "--override", "-n", restoreworld.Namespace).ends(0,
+	said := s.types(t, yes, "restore", "talos", "--override", "-n", restoreworld.Namespace).ends(0,
 		"Erase EPHEMERAL, with etcd's data, on cp-1", "talosoperation.quorate.dev/")
 	name := strings.TrimPrefix(strings.Fields(said[strings.LastIndex(said, "talosoperation.quorate.dev/"):])[0], "talosoperation.quorate.dev/")
 	s.awaitUpload(t, uploads)

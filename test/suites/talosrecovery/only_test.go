@@ -40,7 +40,7 @@ func TestOnlyControlPlane(t *testing.T) {
 	command := commandAtTheEnd(t, refusal)
 	must(t, s.Client.Delete(ctx, order))
 	s.gone(t, order)
-	plan := s.types(t, yes, "restore", "--live", "--override", "-n", restoreworld.Namespace).ends(1, "(ControllerOnTheOnlyControlPlane)", "the restore is blocked")
+	plan := s.types(t, yes, "restore", "talos", "--override", "-n", restoreworld.Namespace).ends(1, "(ControllerOnTheOnlyControlPlane)", "the restore is blocked")
 	if other := commandInALine(t, plan); !slices.Equal(command, other) {
 		t.Errorf("the plan ends with %q, the refusal with %q", other, command)
 	}
@@ -60,7 +60,7 @@ func TestOnlyControlPlane(t *testing.T) {
 	s.rewound(t)
 	done, err := s.Completed(ctx, fmt.Sprintf("etcd-restore-%d", m.Epoch))
 	must(t, err)
-	if done.Spec.EtcdRestore.Snapshot != snapshot || !strings.Contains(done.Annotations[v1alpha1.AnnotationRequestedBy], "--recover-cluster") {
+	if done.Spec.EtcdRestore.Snapshot != snapshot || !strings.Contains(done.Annotations[v1alpha1.AnnotationRequestedBy], "restore talos-offline") {
 		t.Errorf("the operation that was made again: %+v, ordered by %q", done.Spec.EtcdRestore, done.Annotations[v1alpha1.AnnotationRequestedBy])
 	}
 	s.over(t)

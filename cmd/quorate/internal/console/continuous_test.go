@@ -138,7 +138,7 @@ func TestTalosPagesNameATargetWithoutATime(t *testing.T) {
 func TestEarlierEtcdIsShown(t *testing.T) {
 	s := newShop(t)
 	s.record()
-	s.backup.Status.EarlierEtcds = []v1alpha1.EarlierEtcd{{Time: metav1.Now(), Revision: 9000, RestoreCommand: "quorate restore etcd orders --to-latest"}}
+	s.backup.Status.EarlierEtcds = []v1alpha1.EarlierEtcd{{Time: metav1.Now(), Revision: 9000, RestoreCommand: "quorate restore etcd orders --latest"}}
 	s.save()
 	for _, path := range []string{"/etcds/shop/orders", "/etcds/shop/orders/restore/hourly?to=latest"} {
 		s.send(asHTML, path, nil, http.StatusOK, "data of an earlier Etcd", "quorate restore etcd orders")

@@ -101,7 +101,7 @@ func sourcesOf(current func() moment) *operate.Sources {
 		return err
 	}
 	return &operate.Sources{
-		OfflineCommand: "quorate restore --recover-cluster",
+		OfflineCommand: "quorate restore talos-offline",
 		Servers: operate.Servers{{Get: func(ctx context.Context, _ client.ObjectKey) (*v1alpha1.TalosOperation, error) {
 			return operationAt(current().api), fails(ctx, current().api, 5*time.Second)
 		}}},

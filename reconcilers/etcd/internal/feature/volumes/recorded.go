@@ -13,9 +13,6 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 )
 
-// Programs read status.recoveryCommand, so the target's flags keep their earlier spelling.
-const toLatest = "--to-latest"
-
 // findRecordedChanges reads the backups once no member is known to have its data, for the advice to restore one.
 func (r *Reconciler) findRecordedChanges(ctx context.Context) {
 	s := r.State
@@ -25,7 +22,7 @@ func (r *Reconciler) findRecordedChanges(ctx context.Context) {
 	own, err := observe.BackupsOf(ctx, r.Live, s.Etcd)
 	if err != nil {
 		r.Out.Log.V(1).Info("cannot list the EtcdBackups", "why", err.Error())
-		s.RestoreFlags = []string{toLatest} // It also works without recorded changes.
+		s.RestoreFlags = []string{"--latest"} // It also works without recorded changes.
 		return
 	}
 	s.RestoreFlags, s.RestoreObstacle = selectNewest(own, source.StartRevision(s.Etcd))
@@ -58,15 +55,15 @@ func selectNewest(backups []v1alpha1.EtcdBackup, startRevision int64) (flags []s
 	}
 	for _, earlier := range from.Status.EarlierEtcds {
 		if string(earlier.Snapshot) == base.Name && earlier.Revision > base.Revision { // This Etcd has no snapshot yet.
-			flags = []string{"--snapshot", base.Name, "--to-revision", fmt.Sprint(earlier.Revision)}
+			flags = []string{"--snapshot", base.Name, "--revision", fmt.Sprint(earlier.Revision)}
 			newest.Revision = earlier.Revision
 		}
 	}
 	if err := listed.Of(from).CheckSuccessor(base, newest.Revision); err != nil {
-		return []string{toLatest}, fmt.Sprintf("In EtcdBackup %s, %s", from.Name, err)
+		return []string{"--latest"}, fmt.Sprintf("In EtcdBackup %s, %s", from.Name, err)
 	}
 	if isRecorded || base.UndoOf != "" || base.FirstPart {
-		flags = []string{toLatest}
+		flags = []string{"--latest"}
 	}
 	// After a restore, the recorded changes lead only to the data that it has replaced. The plan still wants the snapshot named.
 	if flags == nil && slices.ContainsFunc(backups, func(b v1alpha1.EtcdBackup) bool {

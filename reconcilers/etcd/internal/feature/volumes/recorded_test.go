@@ -44,10 +44,10 @@ func TestSelectNewest(t *testing.T) {
 		flags, obstacle string
 	}{
 		"a snapshot":             {[]v1alpha1.Snapshot{older}, nil, 1, "", ""},
-		"a paused restore":       {[]v1alpha1.Snapshot{safety, older}, nil, 1, "--to-latest", ""},
+		"a paused restore":       {[]v1alpha1.Snapshot{safety, older}, nil, 1, "--latest", ""},
 		"only the replaced data": {[]v1alpha1.Snapshot{safety}, nil, snapshot.RevisionBump, "", "No EtcdBackup"},
-		"an empty successor":     {[]v1alpha1.Snapshot{newer, older}, predecessor, 1, "--to-latest", "; --snapshot a --revision 90"},
-		"only a predecessor":     {[]v1alpha1.Snapshot{older}, predecessor, 1, "--snapshot a --to-revision 90", ""},
+		"an empty successor":     {[]v1alpha1.Snapshot{newer, older}, predecessor, 1, "--latest", "; --snapshot a --revision 90"},
+		"only a predecessor":     {[]v1alpha1.Snapshot{older}, predecessor, 1, "--snapshot a --revision 90", ""},
 	} {
 		backups := make([]v1alpha1.EtcdBackup, 1)
 		backups[0].Status.Snapshots, backups[0].Status.EarlierEtcds = c.snapshots, c.earlier
