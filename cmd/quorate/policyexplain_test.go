@@ -136,11 +136,8 @@ spec:
   message: The requester is refused.
 `), 0o600))
 	for flags, want := range map[string]string{
-		"--as alice --as-group a --as-group b":             "alice in a+b",
-		"--as alice --as-group a,b":                        "alice in a,b",
-		"--user alice --group a,b":                         "alice in a+b",
-		"--as alice --group a,b --as-group b --as-group a": "alice in a+b",
-		"--group a --as-group b":                           "--as-group and --group differ",
+		"--as alice --as-group a --as-group b": "alice in a+b",
+		"--as alice --as-group a,b":            "alice in a,b",
 	} {
 		got := quorate(strings.Fields("policy explain requester --rules rules --new etcd.yaml " + flags)...)
 		if !strings.Contains(got.stdout+got.stderr, want) {

@@ -206,7 +206,7 @@ func TestListTellsOfNoQuorum(t *testing.T) {
 func TestBackupNow(t *testing.T) {
 	w := newBackupWorld(t)
 	w.gives(0, snapshotTable, "", "now", "hourly")
-	w.gives(0, "", "Requested a snapshot of cluster mill.\n", "now", "hourly", "--wait=false")
+	w.gives(0, "", "Requested a snapshot of cluster mill.\n", "now", "hourly", "--follow=false")
 	w.gives(2, "", "accepts 1 arg(s), received 0\n", "now")
 	w.taken = false
 	w.gives(1, "", "The object store refuses the credentials.\ntimed out waiting for the snapshot; it remains requested\n", "now", "hourly", "--timeout", "20ms")
@@ -260,14 +260,14 @@ etcd-20300102T150000Z.snapshot.age  yes   70        12    cp-1,cp-2  -
 etcd-20300102T140000Z.snapshot.age  no    -         -     -          the snapshot is damaged: its checksum or revision does not match its metadata
 `, reading+fmt.Sprintf("Reading %s, %d bytes.\n", twoOClock, size(twoOClock))+"a snapshot or the latest state cannot be restored\n", "verify", "hourly", "--all")
 	w.gives(1, "", "the store has no complete snapshot of the cluster named etcd-20300102T130000Z.snapshot.age; to list the snapshots, run: quorate backup list hourly\n",
-		"verify", "hourly", strings.Replace(twoOClock, "14", "13", 1))
-	w.gives(2, "", "a snapshot name cannot be combined with --all\n", "verify", "hourly", twoOClock, "--all")
+		"verify", "hourly", "--snapshot", strings.Replace(twoOClock, "14", "13", 1))
+	w.gives(2, "", "--snapshot cannot be combined with --all\n", "verify", "hourly", "--snapshot", twoOClock, "--all")
 	b := &v1alpha1.TalosEtcdBackup{}
 	check(t, w.api.Get(t.Context(), client.ObjectKey{Namespace: "factory", Name: "hourly"}, b))
 	b.Status.SignedSince = &b.Status.Snapshots[0].Time
 	b.Status.Conditions = append(b.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionSnapshotsUnproved, Status: metav1.ConditionTrue, Message: "Nobody vouches for it."})
 	check(t, w.api.Update(t.Context(), b))
-	w.gives(1, "", "the metadata of snapshot etcd-20300102T150000Z.snapshot.age cannot be trusted: the snapshot's origin cannot be verified: it is not signed\n", "verify", "hourly", threeOClock)
+	w.gives(1, "", "the metadata of snapshot etcd-20300102T150000Z.snapshot.age cannot be trusted: the snapshot's origin cannot be verified: it is not signed\n", "verify", "hourly", "--snapshot", threeOClock)
 	w.gives(0, snapshotTable+secondRow, "factory/hourly: Nobody vouches for it.\n", "list")
 }
 

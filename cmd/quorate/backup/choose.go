@@ -40,7 +40,7 @@ func (w *workspace) explainRefusal(err error) error {
 	case !isUnknownName:
 		return err
 	case w.backup == nil:
-		return fmt.Errorf("%w; --store replaces the argument BACKUP, and quorate backup list with the same flags lists the snapshots", err)
+		return fmt.Errorf("%w; quorate backup list with the same flags lists the snapshots", err)
 	}
 	return fmt.Errorf("%w; to list the snapshots, run: %s", err, shell.Command("quorate", "backup", "list", w.backup.GetName()))
 }

@@ -26,7 +26,7 @@ func (w *backupWorld) storesCompressed(plain []byte) snapshot.Meta {
 	return m
 }
 
-const saveCompressed = "save --overwrite --output-file etcd.db " + threeOClock + fromStore
+const saveCompressed = "save --overwrite --output-file etcd.db --snapshot " + threeOClock + fromStore
 
 func TestReadAMixedStore(t *testing.T) {
 	w, plain := newStoreWorld(t), sample.Of(t, strings.Split("abcdefghijklmno", "")...)

@@ -42,7 +42,7 @@ func TestDrillIsNeverReadInSilence(t *testing.T) {
 		w.says(1, command+fromStore, "ran at the same time", original, "--snapshot "+drillSnapshot)
 	}
 	w.says(0, "keys "+original+fromStore, "/registry/namespaces/shop")
-	w.says(0, "keys --latest "+drillSnapshot+fromStore, "/drill/4")
+	w.says(0, "keys --latest --snapshot "+drillSnapshot+fromStore, "/drill/4")
 	w.says(0, "list"+fromStore, "ran at the same time", "(of a concurrent history)")
 
 	w.outlastDrill()

@@ -40,13 +40,8 @@ func newDeleteCommand(o *options) *cobra.Command {
 		Short:   "Delete an imported snapshot, or an earlier or concurrent history",
 		Long:    deleteHelp,
 		Example: `  quorate backup delete hourly --snapshot etcd-20300102T150405Z.snapshot.age --history --plan -n shop`,
-		Args:    cli.UsageArgs(cobra.MaximumNArgs(2)),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if len(args) == 2 {
-				if d.snapshot, err = cli.FlagOrArgument("--snapshot", d.snapshot, args[1]); err != nil {
-					return err
-				}
-			}
+		Args:    cli.UsageArgs(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 || d.snapshot == "" {
 				return cli.UsageError(errors.New("name a backup or pass --store, and name the snapshot to delete with --snapshot"))
 			}

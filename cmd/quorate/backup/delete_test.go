@@ -26,10 +26,10 @@ func TestDelete(t *testing.T) {
 		}
 	}
 	w.says(1, drill+confirmed, "may be the current one")
-	w.says(1, "delete --history "+twoOClock+confirmed, "may be the current one")
+	w.says(1, "delete --history --snapshot "+twoOClock+confirmed, "may be the current one")
 	w.outlastDrill()
-	w.says(1, "delete --history "+twoOClock+confirmed, "may be the current one")
-	w.says(1, "delete "+drillSnapshot+confirmed, "pass --history")
+	w.says(1, "delete --history --snapshot "+twoOClock+confirmed, "may be the current one")
+	w.says(1, "delete --snapshot "+drillSnapshot+confirmed, "pass --history")
 	w.says(1, drill+confirmed, "in the last week", "pass --force")
 	w.says(0, drill+" --force --plan"+confirmed, "Delete 1 snapshot and 1 segment", "SnapshotsVanished",
 		"Deleted history: from 2030-01-02T14:01:00Z to 2030-01-02T14:05:00Z", "Kept history:    from 2030-01-02T14:00:00Z")
@@ -44,15 +44,15 @@ func TestDelete(t *testing.T) {
 
 	imported := snapshot.Meta{Name: threeOClock, Namespace: "factory", Cluster: "external:main"}
 	sample.Put(t, w.store, sample.Key("other"), imported)
-	w.says(1, "delete "+threeOClock+confirmed, "no complete snapshot of the cluster named")
+	w.says(1, "delete --snapshot "+threeOClock+confirmed, "no complete snapshot of the cluster named")
 	sample.Put(t, w.store, w.key, imported)
-	w.says(0, "delete "+threeOClock+confirmed, "Deleted "+threeOClock)
+	w.says(0, "delete --snapshot "+threeOClock+confirmed, "Deleted "+threeOClock)
 	wantObjects(5)
 }
 
 func TestDeleteAcceptsTheListedName(t *testing.T) {
 	w := newStoreWorld(t)
-	remove := "delete " + threeOClock + fromStore + " --source " + standalone.Namespace + "/external:demo --yes --confirm "
+	remove := "delete --snapshot " + threeOClock + fromStore + " --source " + standalone.Namespace + "/external:demo --yes --confirm "
 	for _, name := range []string{"demo", "external:demo"} {
 		sample.Put(t, w.store, w.key, snapshot.Meta{Name: threeOClock, Namespace: standalone.Namespace, Cluster: "external:demo"})
 		w.says(1, remove+"main", "main")
@@ -65,7 +65,7 @@ func TestDeleteKeepsWhatARestoreNeeds(t *testing.T) {
 	check(t, os.WriteFile("a.db", sample.Of(t, "/a"), 0o600))
 	w.storesFile(twoOClock, "a.db", 2)
 	w.storesFile(threeOClock, "a.db", snapshot.RevisionBump+3)
-	const earlier = "delete hourly -n factory --history --force --plan " + twoOClock
+	const earlier = "delete hourly -n factory --history --force --plan --snapshot " + twoOClock
 	w.says(0, earlier, "Delete 1 snapshot and 0 segments")
 
 	base, err := changes.Archive{Store: w.store, Key: w.key}.Describe(t.Context(), twoOClock)

@@ -65,11 +65,11 @@ needed. Otherwise you need the same access as for quorate backup keys.`,
 	return cmd
 }
 
-// setArgs takes BACKUP. Two further arguments are the earlier spelling of --snapshot and --to-snapshot.
+// setArgs takes the argument BACKUP, or none with --file.
 func (d *diffOptions) setArgs(args []string) error {
 	atEnds := d.from.isAtEnd() && d.to.isAtEnd()
 	switch {
-	case len(d.files) > 2 || len(args) > 3:
+	case len(d.files) > 2:
 		return cli.UsageError(errors.New("only two snapshots can be compared"))
 	case len(d.files) == 1 && atEnds:
 		return cli.UsageError(errors.New("pass a second --file, or an earlier revision of this one with --revision"))
@@ -78,14 +78,10 @@ func (d *diffOptions) setArgs(args []string) error {
 	case len(d.files) > 0:
 		d.from.file, d.to.file = d.files[0], d.files[len(d.files)-1]
 	}
-	from, to := args[:min(len(args), 2)], args[:min(len(args), 1)]
-	if len(args) == 3 {
-		to = []string{args[0], args[2]}
-	}
-	if err := cmp.Or(d.from.setArgs(from), d.to.setArgs(to)); err != nil {
+	if err := cmp.Or(d.from.setArgs(args), d.to.setArgs(args)); err != nil {
 		return err
 	}
-	if len(args) < 3 && !atEnds {
+	if !atEnds {
 		d.to.snapshot = cmp.Or(d.to.snapshot, d.from.snapshot)
 	}
 	return nil

@@ -68,13 +68,10 @@ field keyBase64 or valueBase64. The exit code is 1 if KEY does not exist.
 	return cmd
 }
 
-// cutKey takes a key off the end of the arguments, unless the last one is BACKUP or SNAPSHOT.
+// cutKey takes a key off the end of the arguments, unless the last one is BACKUP.
 func (s *source) cutKey(args []string) (rest []string, key string) {
-	if len(args) == 0 {
-		return nil, ""
-	}
 	last := len(args) - 1
-	if _, isSnapshot := snapshot.ParseName(args[last]); s.file == "" && (last == 0 || last == 1 && isSnapshot) {
+	if last < 0 || last == 0 && s.file == "" {
 		return args, ""
 	}
 	return args[:last], args[last]

@@ -41,6 +41,6 @@ func TestKeysAndGet(t *testing.T) {
 	w.gives(2, "", "name a backup, or pass a snapshot file with --file\n", "keys")
 	w.gives(2, "", "a.db is a file; pass it with --file\n", "keys", "a.db")
 	w.gives(2, "", "unexpected argument \"hourly\": --file replaces BACKUP\n", "keys", "hourly", "--file", "a.db")
-	w.gives(2, "", "name a key, or select several with --prefix\n", "get", "hourly", twoOClock)
+	w.gives(2, "", "name a key, or select several with --prefix\n", "get", "hourly")
 	w.gives(2, "", "invalid revision -1; revisions begin at 1\n", "keys", "hourly", "--revision", "-1")
 }

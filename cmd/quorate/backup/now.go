@@ -50,7 +50,6 @@ Exit codes:
 		},
 	}
 	cmd.Flags().BoolVar(&wait, "follow", wait, "Show progress until the snapshot is verified.")
-	cli.AddAlias(cmd.Flags(), "follow", "wait", "")
 	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "How long to wait for the snapshot. Unless this flag is given, the time starts again whenever the backup reports progress.")
 	o.addFlags(cmd)
 	return cmd

@@ -33,14 +33,14 @@ func TestReadFromBackup(t *testing.T) {
 	w.gives(1, "", "hourly has fewer than two snapshots; to compare with an earlier revision, use --revision\n", "diff", "hourly")
 	w.storesFile(threeOClock, "b.db", 8)
 	w.gives(0, "[]\n", newer, "keys", "hourly", "--prefix", "/orders/", "-o", "json")
-	w.gives(0, "order 17", older, "get", "hourly", twoOClock, "/orders/0017")
+	w.gives(0, "order 17", older, "get", "hourly", "--snapshot", twoOClock, "/orders/0017")
 	w.gives(0, "order 17", older, "get", "hourly", "/orders/0017", "--snapshot", twoOClock)
 	w.gives(0, "a", older, "get", "hourly", "/config", "--revision", "4")
 	w.gives(0, "pod", newer, "get", "hourly", "/registry/pods/shop/web", "--revision", "7")
 	const same = ": 0 deleted, 0 changed, 0 added.\n"
 	w.gives(0, "From "+twoOClock+" to "+threeOClock+same, older+newer, "diff", "hourly", "--prefix", "/c")
-	w.gives(0, "From "+threeOClock+" to "+twoOClock+same, newer+older, "diff", "hourly", threeOClock, twoOClock, "--prefix", "/c")
-	w.gives(0, "From "+twoOClock+" at revision 4 to "+twoOClock+same, older, "diff", "hourly", twoOClock, "--revision", "4", "--prefix", "/o")
+	w.gives(0, "From "+threeOClock+" to "+twoOClock+same, newer+older, "diff", "hourly", "--snapshot", threeOClock, "--to-snapshot", twoOClock, "--prefix", "/c")
+	w.gives(0, "From "+twoOClock+" at revision 4 to "+twoOClock+same, older, "diff", "hourly", "--snapshot", twoOClock, "--revision", "4", "--prefix", "/o")
 
 	// Another snapshot of the same size, encrypted to the same key, takes the place of one.
 	signed, _, err := w.store.Get(t.Context(), snapshot.MetaName(twoOClock))
@@ -54,7 +54,7 @@ func TestReadFromBackup(t *testing.T) {
 	w.storesFile(twoOClock, "forged.db", 5)
 	_, err = w.store.Put(t.Context(), snapshot.MetaName(twoOClock), signed)
 	check(t, err)
-	w.gives(1, "", older+twoOClock+": the snapshot is damaged: its checksum does not match its metadata\n", "get", "hourly", twoOClock, "/config")
+	w.gives(1, "", older+twoOClock+": the snapshot is damaged: its checksum does not match its metadata\n", "get", "hourly", "--snapshot", twoOClock, "/config")
 	w.gives(0, "- revision: 8\n  change: \"deleted\"\n  key: \"/registry/pods/shop/web\"\n  undoRevision: 7\n", older+newer+
 		"Searched up to revision 8 (2030-01-02T15:00:00Z). To include later changes, first run: quorate backup now hourly -n factory\n"+
 		"Warning: "+twoOClock+": the snapshot is damaged: its checksum does not match its metadata.\n"+
@@ -90,7 +90,7 @@ func TestReadRecordedChanges(t *testing.T) {
 		base+replayed(7, 30), "diff", "hourly", "--revision", "4", "--prefix", "/o")
 	w.gives(0, "b\x1b[2J\xff\n", base, "get", "hourly", "/config", "--time", "2030-01-02T14:05:00Z")
 	w.gives(0, "c", replayed(6, 15), "get", "hourly", "/config", "--time", "2030-01-02T15:15:00+01:00")
-	w.gives(0, "c", replayed(6, 10), "get", "hourly", twoOClock, "/config", "--revision", "6")
+	w.gives(0, "c", replayed(6, 10), "get", "hourly", "--snapshot", twoOClock, "/config", "--revision", "6")
 	w.gives(1, "", replayed(7, 30)+"key /config was deleted at revision 7; to read its last value, use --revision 6\n", "get", "hourly", "/config", "--latest")
 	w.gives(0, "From "+twoOClock+" at revision 5 to "+twoOClock+" with recorded changes at revision 7: 1 deleted, 0 changed, 0 added.\n\nPREFIX  DELETED  CHANGED  ADDED\n/       1        0        0\n",
 		base+replayed(7, 25), "diff", "hourly", "--time", "2030-01-02T14:05:00Z", "--to-time", "2030-01-02T14:25:00Z", "--summary")
@@ -121,13 +121,13 @@ func TestReadSnapshotInParts(t *testing.T) {
 	check(t, err)
 	name := recorded.InParts(t, w.store, w.key, base.Base, "/first", "/last").Name
 	reading := "Reading " + name + ".\n"
-	w.gives(0, "x", reading, "get", "hourly", name, "/last")
-	w.gives(0, "[]\n", reading, "keys", "hourly", name, "--prefix", "/last", "--revision", "3", "-o", "json")
+	w.gives(0, "x", reading, "get", "hourly", "--snapshot", name, "/last")
+	w.gives(0, "[]\n", reading, "keys", "hourly", "--snapshot", name, "--prefix", "/last", "--revision", "3", "-o", "json")
 	w.gives(0, "From "+twoOClock+" to "+name+": 0 deleted, 0 changed, 2 added.\n\nPREFIX  DELETED  CHANGED  ADDED\n/       0        0        2\n",
-		"Reading "+twoOClock+".\n"+reading, "diff", "hourly", twoOClock, name, "--summary")
+		"Reading "+twoOClock+".\n"+reading, "diff", "hourly", "--snapshot", twoOClock, "--to-snapshot", name, "--summary")
 	parts, err := changes.Archive{Store: w.store, Key: w.key}.ReadParts(t.Context(), name)
 	check(t, err)
-	w.gives(0, "- good: true\n  keys: 3\n  revision: 4\n  snapshot: "+name+"\n", fmt.Sprintf("Reading %s, %d bytes.\n", name, parts.Meta().Size), "verify", "hourly", name, "-o", "yaml")
+	w.gives(0, "- good: true\n  keys: 3\n  revision: 4\n  snapshot: "+name+"\n", fmt.Sprintf("Reading %s, %d bytes.\n", name, parts.Meta().Size), "verify", "hourly", "--snapshot", name, "-o", "yaml")
 	if _, err := w.store.Stat(t.Context(), name); !errors.Is(err, store.ErrNotFound) {
 		t.Errorf("reading has written to the store: %v", err)
 	}

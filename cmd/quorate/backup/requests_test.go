@@ -50,5 +50,5 @@ func TestMetadataIsReadOnceAndANameNeedsNoListing(t *testing.T) {
 	if got := counting.downloads.Load(); got != 1 {
 		t.Errorf("the metadata was downloaded %d times", got)
 	}
-	w.says(0, "keys hourly -n factory --revision 3 "+twoOClock, "/recorded")
+	w.says(0, "keys hourly -n factory --revision 3 --snapshot "+twoOClock, "/recorded")
 }

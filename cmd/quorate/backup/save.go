@@ -74,7 +74,7 @@ func newSaveCommand(o *options) *cobra.Command {
 			if wantsDataDir(cmd) {
 				return nil // saveDataDir explains why it takes none.
 			}
-			return cobra.RangeArgs(1, 2)(cmd, args)
+			return cobra.ExactArgs(1)(cmd, args)
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if wantsDataDir(cmd) {

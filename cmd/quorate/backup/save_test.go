@@ -84,7 +84,8 @@ func TestReadWithOnlyTheStore(t *testing.T) {
 	w.says(2, "list --store bucket", "--store needs either --identity")
 	w.says(2, "list --identity identity", "--store is required")
 	w.says(2, "list hourly"+fromStore, "--store replaces BACKUP")
-	w.says(1, "keys hourly"+fromStore, "--store replaces the argument BACKUP")
+	w.says(2, "keys hourly"+fromStore, "--store replaces BACKUP")
+	w.says(1, "keys --snapshot hourly"+fromStore, "quorate backup list with the same flags")
 	w.says(2, "keys --file a.db"+fromStore, "--file cannot be combined with")
 
 	w.storesHistory(threeOClock, "orders", "/order")
@@ -155,7 +156,7 @@ func TestSaveAfterTheClusterWasReplaced(t *testing.T) {
 		w.says(1, read+fromStore, "listed newest first: --snapshot "+threeOClock)
 	}
 	w.says(0, "get /a -o yaml"+fromStore+predecessor, "modRevision: 12")
-	for _, flags := range []string{predecessor, " --revision 14", " --time 2030-01-02T14:03:00Z", " --latest " + twoOClock} {
+	for _, flags := range []string{predecessor, " --revision 14", " --time 2030-01-02T14:03:00Z", " --latest --snapshot " + twoOClock} {
 		w.says(0, save+" --raw"+flags, "Wrote etcd.db at revision 14.")
 	}
 	w.says(0, save+" --revision 12", "several clusters of this name had revision 12", threeOClock, "at revision 1000000014.")
@@ -200,7 +201,7 @@ func TestSaveAccountsForEveryMember(t *testing.T) {
 			{ID: "3", PeerURLs: []string{"http://c:1"}, Learner: true},
 		},
 	})
-	w.says(0, "save --output-file etcd.db "+threeOClock+fromStore,
+	w.says(0, "save --output-file etcd.db --snapshot "+threeOClock+fromStore,
 		"quorate backup save --file etcd.db --output-data-dir a.etcd --name a --initial-cluster a=http://a:1,member-2=http://b:1\n",
 		"Warning: The commands include member-2 at http://b:1", "Warning: The commands leave out member-3 at http://c:1")
 }

@@ -60,8 +60,8 @@ func (s *source) addScratchFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.scratch, "scratch", "", "Directory for temporary files, which are unencrypted. Defaults to the system's temporary directory.")
 }
 
-// setArgs takes the arguments BACKUP [SNAPSHOT], or none with --file. SNAPSHOT is the earlier spelling of --snapshot.
-func (s *source) setArgs(args []string) (err error) {
+// setArgs takes the argument BACKUP, or none with --file.
+func (s *source) setArgs(args []string) error {
 	switch {
 	case s.revision < 0:
 		return cli.UsageError(fmt.Errorf("invalid revision %d; revisions begin at 1", s.revision))
@@ -77,12 +77,8 @@ func (s *source) setArgs(args []string) (err error) {
 		return nil
 	case len(args) == 0:
 		return cli.UsageError(errors.New("name a backup, or pass a snapshot file with --file"))
-	case len(args) > 2:
-		return cli.UsageError(fmt.Errorf("unexpected argument %q", args[2]))
-	case len(args) == 2:
-		if s.snapshot, err = cli.FlagOrArgument("--"+s.flagPrefix+"snapshot", s.snapshot, args[1]); err != nil {
-			return err
-		}
+	case len(args) > 1:
+		return cli.UsageError(fmt.Errorf("unexpected argument %q: --snapshot selects a snapshot, and --store replaces BACKUP", args[1]))
 	}
 	s.backup = args[0]
 	if filepath.Ext(s.backup) == ".db" && isFile(s.backup) {

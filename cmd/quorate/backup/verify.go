@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,7 +58,7 @@ Exit codes:
   2  usage error`,
 		Example: `  quorate backup verify hourly -n factory
   quorate backup verify hourly --snapshot etcd-20300102T150405Z.snapshot.age -n factory -o json`,
-		Args: cli.UsageArgs(cobra.RangeArgs(1, 2)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.verify(cmd, args, v) },
 	}
 	cmd.Flags().StringVar(&v.snapshot, "snapshot", "", "Name of the snapshot to verify. Defaults to the newest snapshot.")
@@ -70,18 +69,14 @@ Exit codes:
 }
 
 func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) error {
-	name, err := cli.FlagOrArgument("--snapshot", v.snapshot, cmp.Or(args[1:]...))
-	if err != nil {
-		return err
-	}
-	if v.all && name != "" {
-		return cli.UsageError(errors.New("a snapshot name cannot be combined with --all"))
+	if v.all && v.snapshot != "" {
+		return cli.UsageError(errors.New("--snapshot cannot be combined with --all"))
 	}
 	ctx, w := cmd.Context(), &workspace{options: o, dir: v.scratch, stderr: cmd.ErrOrStderr()}
 	if err := w.connectTo(ctx, args[0]); err != nil {
 		return err
 	}
-	entries, err := w.snapshotsToVerify(ctx, name, v.all)
+	entries, err := w.snapshotsToVerify(ctx, v.snapshot, v.all)
 	if err != nil {
 		return w.explainUnreachable(err)
 	}
@@ -91,7 +86,7 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 		screen.Waiting(cmd.ErrOrStderr(), "Waiting for "+e.Name+" to be downloaded and verified")
 		proofs = append(proofs, w.prove(ctx, e))
 	}
-	if name == "" && slices.ContainsFunc(entries, func(m snapshot.Meta) bool { return m.Kind().IsTaken() }) {
+	if v.snapshot == "" && slices.ContainsFunc(entries, func(m snapshot.Meta) bool { return m.Kind().IsTaken() }) {
 		proofs = w.proveLatest(ctx, proofs)
 	}
 	if err := o.printProofs(cmd.OutOrStdout(), proofs); err != nil {

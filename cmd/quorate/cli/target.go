@@ -41,7 +41,7 @@ type TargetFlags struct {
 	latest   bool
 }
 
-// AddFlags defines the flags, and their hidden aliases --to-time, --to-revision and --to-latest.
+// AddFlags defines the flags.
 func (f *TargetFlags) AddFlags(flags *pflag.FlagSet) {
 	f.flags = flags
 	flags.StringVar(&f.time, "time", "",
@@ -50,9 +50,6 @@ func (f *TargetFlags) AddFlags(flags *pflag.FlagSet) {
 		"Restore the state at an etcd revision, from a continuous backup or from the history inside a snapshot.")
 	flags.BoolVar(&f.latest, "latest", false,
 		"Restore the newest state in the object store, including the changes that a continuous backup has recorded.")
-	for _, name := range []string{"time", "revision", "latest"} {
-		AddAlias(flags, name, "to-"+name, "")
-	}
 }
 
 // Target returns what the flags select, or nil if none is set. An empty value is an error, so that an unset

@@ -28,21 +28,19 @@ func TestTargetFlags(t *testing.T) {
 		"--revision=7 --latest":               "use only one of --time, --revision and --latest",
 		"--revision=7 --time=yesterday":       "use only one of --time, --revision and --latest",
 	} {
-		for _, line := range []string{line, strings.ReplaceAll(line, "--", "--to-"), strings.Replace(line, "--", "--to-", 1)} {
-			var f TargetFlags
-			flags := pflag.NewFlagSet("restore", pflag.ContinueOnError)
-			f.AddFlags(flags)
-			if err := flags.Parse(strings.Fields(line)); err != nil {
-				t.Fatal(err)
-			}
-			target, err := f.Target(now)
-			got := fmt.Sprint(target)
-			if err != nil {
-				got = err.Error()
-			}
-			if got != want || err != nil && ExitCode(err) != ExitUsage {
-				t.Errorf("%s: got %s, want %s", line, got, want)
-			}
+		var f TargetFlags
+		flags := pflag.NewFlagSet("restore", pflag.ContinueOnError)
+		f.AddFlags(flags)
+		if err := flags.Parse(strings.Fields(line)); err != nil {
+			t.Fatal(err)
+		}
+		target, err := f.Target(now)
+		got := fmt.Sprint(target)
+		if err != nil {
+			got = err.Error()
+		}
+		if got != want || err != nil && ExitCode(err) != ExitUsage {
+			t.Errorf("%s: got %s, want %s", line, got, want)
 		}
 	}
 }

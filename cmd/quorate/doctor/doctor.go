@@ -76,7 +76,6 @@ func NewCommand() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.names.Namespace, "installation", o.names.Namespace, "Namespace that Quorate is installed in.")
-	cli.AddAlias(flags, "installation", "namespace", "n")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Second, "Timeout for each request.")
 	flags.StringSliceVar(&o.addresses, "webhook-address", nil, "Address (host:port) at which to check the webhook's certificate. By default, the webhook's pods are reached through a port-forward.")
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -26,14 +25,14 @@ import (
 )
 
 type explainOptions struct {
-	rules, output       string
-	caseFile, caseName  string
-	before, after       string
-	subresource         string
-	user, now           string
-	groups, aliasGroups []string
-	namespaceLabels     []string
-	cluster             *genericclioptions.ConfigFlags
+	rules, output      string
+	caseFile, caseName string
+	before, after      string
+	subresource        string
+	user, now          string
+	groups             []string
+	namespaceLabels    []string
+	cluster            *genericclioptions.ConfigFlags
 }
 
 const explainHelp = `Describe a rule: its purpose, expression and messages, the layers that enforce
@@ -59,9 +58,6 @@ func newExplainCommand() *cobra.Command {
   quorate policy explain no-shrink --rules policies --old before.yaml --new after.yaml`,
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.applyGroupAlias(cmd); err != nil {
-				return err
-			}
 			return runExplain(cmd.Context(), cmd.OutOrStdout(), args, o)
 		},
 		ValidArgsFunction: completeRules(&o.rules),
@@ -73,10 +69,7 @@ func newExplainCommand() *cobra.Command {
 	flags.StringVar(&o.after, "new", "", "file with the object after the change")
 	flags.StringVar(&o.subresource, "subresource", "", "subresource that the request changes: status or scale")
 	flags.StringVar(&o.user, "as", suite.DefaultUser.Username, "name of the requesting user")
-	cli.AddAlias(flags, "as", "user", "")
 	flags.StringArrayVar(&o.groups, "as-group", nil, "group of the requesting user; can be repeated")
-	flags.StringSliceVar(&o.aliasGroups, "group", nil, "the same as --as-group, but separated by commas")
-	cmd.Flag("group").Hidden = true
 	flags.StringArrayVar(&o.namespaceLabels, "namespace-labels", nil, "labels of the request's namespace, as KEY=VALUE,...")
 	addNowFlag(cmd, &o.now, "that of the test case, or the current time")
 	flags.StringVar(o.cluster.KubeConfig, "kubeconfig", "", "kubeconfig file of the cluster with the AdmissionRule")
@@ -84,18 +77,6 @@ func newExplainCommand() *cobra.Command {
 	addRulesFlag(cmd, &o.rules)
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	return cmd
-}
-
-// applyGroupAlias reads --group, which unlike kubectl's --as-group splits its value at commas.
-func (o *explainOptions) applyGroupAlias(cmd *cobra.Command) error {
-	if !cmd.Flags().Changed("group") {
-		return nil
-	}
-	if cmd.Flags().Changed("as-group") && !sets.New(o.groups...).Equal(sets.New(o.aliasGroups...)) {
-		return cli.UsageError(errors.New("--as-group and --group differ; use only --as-group"))
-	}
-	o.groups = o.aliasGroups
-	return nil
 }
 
 // explanation is all that is told of a rule.

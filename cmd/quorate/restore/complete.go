@@ -16,7 +16,7 @@ import (
 // It leaves out --confirm, because typing the name is the confirmation.
 func (o *options) addCompletion(cmd *cobra.Command, clusterKind, backupKind client.ObjectList) {
 	listBackups := func(ctx context.Context, args []string) ([]v1alpha1.Backup, error) {
-		cluster := cmp.Or(cmp.Or(args...), o.livePart.cluster)
+		cluster := cmp.Or(args...)
 		all, err := cli.List[v1alpha1.Backup](ctx, o.flags, backupKind)
 		return slices.DeleteFunc(all, func(b v1alpha1.Backup) bool { return cluster != "" && b.BackupSpec().ClusterRef.Name != cluster }), err
 	}

@@ -39,7 +39,7 @@ func TestCompletion(t *testing.T) {
 		"keys orders --backup daily --snapshot": lostSnapshot,
 		"talos":                                 "prod",
 		"talos --snapshot":                      lostSnapshot,
-		"talos --cluster test --backup":         "",
+		"talos test --backup":                   "",
 	} {
 		words := strings.Fields(line)
 		_, out, _ := lost{}.run(t, "", slices.Concat([]string{"__complete", words[0]}, connection, words[1:], []string{""})...)

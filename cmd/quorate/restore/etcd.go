@@ -70,7 +70,7 @@ func newEtcdCommand(version string) *cobra.Command {
 			if o.etcd == "" {
 				return cli.UsageError(errors.New("the name of the Etcd must not be empty"))
 			}
-			return runRestore(cmd, *o)
+			return o.checkAndRun(cmd, options.runEtcd)
 		},
 	}
 	o.addFlags(cmd, "backup", "recover-quorum", "allow-outdated", "without", "override", "follow", "without-undo", "write-stop-deadline")
@@ -106,8 +106,6 @@ type etcdResult struct {
 
 func (o options) checkEtcd() error {
 	switch l := o.livePart; {
-	case o.live || o.recover || l.cluster != "" || l.allowUnsigned || l.weakStore:
-		return cli.UsageError(errors.New("--live, --recover-cluster, --cluster, --allow-unsigned and --allow-unconditional-store apply to Talos clusters and cannot be combined with --etcd"))
 	case o.recoverQuorum && (l.backup != "" || l.snapshot != "" || l.withoutUndo):
 		return cli.UsageError(errors.New("--recover-quorum does not use a snapshot and cannot be combined with --backup, --snapshot or --without-undo"))
 	case o.recoverQuorum && l.target != nil:
@@ -121,7 +119,8 @@ func (o options) checkEtcd() error {
 }
 
 // runEtcd restores an Etcd or recovers its quorum.
-func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Writer) error {
+func (o options) runEtcd(cmd *cobra.Command, person *cli.Person) error {
+	ctx := cmd.Context()
 	if err := o.checkEtcd(); err != nil {
 		return err
 	}
@@ -138,7 +137,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	if err != nil {
 		return err
 	}
-	return o.showAndSubmit(ctx, kube, plan, plan, person, stdout)
+	return o.showAndSubmit(ctx, kube, plan, plan, person, cmd.OutOrStdout())
 }
 
 // shownPlan is a plan as the user sees it, in text or as data.

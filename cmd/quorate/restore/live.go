@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/util/duration"
-	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -71,26 +70,22 @@ const talosExample = `  # Show what a restore of a continuous backup's latest st
 
 func newTalosCommand(version string) *cobra.Command {
 	o := newOptions(version)
-	o.live = true
 	cmd := &cobra.Command{
 		Use:     "talos [NAME]",
 		Short:   "Restore a Talos cluster whose Kubernetes API is available",
 		Long:    talosHelp,
 		Example: talosExample,
 		Args:    cli.UsageArgs(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Contains(args, "") { // An unset variable in a script must not select the default.
 				return cli.UsageError(errors.New("the name of the TalosCluster must not be empty"))
 			}
-			if o.livePart.cluster, err = cli.FlagOrArgument("--cluster", o.livePart.cluster, cmp.Or(args...)); err != nil {
-				return err
-			}
-			return runRestore(cmd, *o)
+			o.livePart.cluster = cmp.Or(args...)
+			return o.checkAndRun(cmd, options.runLive)
 		},
 	}
-	o.addFlags(cmd, "cluster", "backup", "override", "follow", "allow-unsigned", "allow-unconditional-store", "installation",
+	o.addFlags(cmd, "backup", "override", "follow", "allow-unsigned", "allow-unconditional-store", "installation",
 		"without-undo", "write-stop-deadline", "allow-application-data-loss")
-	cmd.Flag("cluster").Hidden = true
 	o.addCompletion(cmd, &v1alpha1.TalosClusterList{}, &v1alpha1.TalosEtcdBackupList{})
 	o.flags.AddFlags(cmd.Flags())
 	return cmd
@@ -110,7 +105,6 @@ type liveOptions struct {
 }
 
 func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.cluster, "cluster", "", "The same as the argument NAME.")
 	flags.StringVar(&o.backup, "backup", "", "Name of the backup that has the snapshot. Not needed if the cluster has only one backup.")
 	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, "+
 		"excluding safety snapshots, unless changes were recorded after it. With --time, --revision or --latest, it names the snapshot to "+
@@ -147,19 +141,19 @@ type live struct {
 	now     func() time.Time
 }
 
-func runLive(cmd *cobra.Command, flags *genericclioptions.ConfigFlags, o liveOptions, p *cli.Person, output string) error {
-	if !o.override && !o.planOnly {
+func (o options) runLive(cmd *cobra.Command, p *cli.Person) error {
+	l := &live{liveOptions: o.livePart, person: p, stdout: cmd.OutOrStdout(), output: o.output, now: time.Now}
+	if !l.override && !l.planOnly {
 		return &cli.ExitError{Code: cli.ExitFailed, Err: errNoOverride}
 	}
-	if o.allowUnsigned && o.snapshot == "" {
+	if l.allowUnsigned && l.snapshot == "" {
 		return cli.UsageError(errUnsignedUnnamed)
 	}
-	namespace, _, err := flags.ToRawKubeConfigLoader().Namespace()
+	namespace, _, err := o.flags.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
 		return fmt.Errorf("determine the namespace: %w", err)
 	}
-	l := &live{liveOptions: o, person: p, stdout: cmd.OutOrStdout(), output: output, now: time.Now}
-	if l.config, err = cli.RESTConfig(flags); err != nil {
+	if l.config, err = cli.RESTConfig(o.flags); err != nil {
 		return err
 	}
 	if l.kube, err = operate.NewClient(l.config); err != nil {

@@ -76,14 +76,13 @@ const talosOfflineExample = `  # Recover a lost quorum from a surviving member, 
 
 func newTalosOfflineCommand(version string) *cobra.Command {
 	o := newOptions(version)
-	o.recover = true
 	cmd := &cobra.Command{
 		Use:     "talos-offline",
 		Short:   "Restore a Talos cluster whose Kubernetes API is down, or resume a restore",
 		Long:    talosOfflineHelp,
 		Example: talosOfflineExample,
 		Args:    cli.UsageArgs(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return o.checkAndRun(cmd, options.runRecover) },
 	}
 	o.addFlags(cmd, "bundle", "store", "s3-endpoint", "s3-host-style", "s3-region", "s3-ca", "s3-server-side-encryption", "s3-kms-key-id",
 		"azure-endpoint", "azure-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned", "scratch",
@@ -142,16 +141,17 @@ func (o *recoverOptions) check(said liveOptions) error {
 	return o.store.Check()
 }
 
-func runRecover(cmd *cobra.Command, o recoverOptions, said liveOptions, p *cli.Person, output string) (err error) {
-	if err := o.check(said); err != nil {
+func (o options) runRecover(cmd *cobra.Command, p *cli.Person) (err error) {
+	o.recoverPart.recoverQuorum, o.recoverPart.allowOutdated = o.recoverQuorum, o.allowOutdated
+	if err := o.recoverPart.check(o.livePart); err != nil {
 		return cli.UsageError(err)
 	}
-	r, end, err := o.recovery(said, p)
+	r, end, err := o.recoverPart.recovery(o.livePart, p)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, end()) }()
-	return recoverCluster(cmd.Context(), r, said, p, cmd.OutOrStdout(), output)
+	return recoverCluster(cmd.Context(), r, o.livePart, p, cmd.OutOrStdout(), o.output)
 }
 
 // recovery reads the bundle and reaches everything. end erases the snapshot in plain.

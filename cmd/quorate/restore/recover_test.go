@@ -38,7 +38,7 @@ func TestRestoreRecoverAsks(t *testing.T) {
 	l := newLost(t)
 	const ask, name = "\nRecover etcd of cluster prod? [y/N] ", "Type the cluster name to confirm: "
 	// Nobody listens there.
-	whole := []string{"--recover-cluster", "--bundle", l.bundle, "--store", l.folder, "--snapshot", lostSnapshot, "--node-endpoint", "127.9.8.7:1", "--node-endpoint", "127.9.8.8:1"}
+	whole := []string{"talos-offline", "--bundle", l.bundle, "--store", l.folder, "--snapshot", lostSnapshot, "--node-endpoint", "127.9.8.7:1", "--node-endpoint", "127.9.8.8:1"}
 	for _, tt := range []struct {
 		in   string
 		args []string
@@ -46,7 +46,6 @@ func TestRestoreRecoverAsks(t *testing.T) {
 		want string
 	}{
 		{"", nil, cli.ExitUsage, "quorate: specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down\n"},
-		{"", []string{"--live", "--recover-cluster"}, cli.ExitUsage, "quorate: specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down\n"},
 		{"", whole[:1], cli.ExitUsage, "quorate: --bundle is required: pass the path to the cluster's Talos secrets bundle\n"},
 		{"", whole[:3], cli.ExitUsage, "quorate: --store is required: pass the location of the backups, as s3://bucket/prefix, azure://container/prefix or a directory\n"},
 		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to resume: the object store has no restore marker. To start a restore, specify --recover-quorum, --latest, another target, --snapshot or --file, and the Talos API address of each control plane node with --node-endpoint\n"},

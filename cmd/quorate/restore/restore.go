@@ -16,7 +16,6 @@ import (
 
 type options struct {
 	flags          *genericclioptions.ConfigFlags
-	live, recover  bool
 	etcd           string
 	recoverQuorum  bool
 	allowOutdated  bool
@@ -53,26 +52,14 @@ const restoreExample = `  quorate restore etcd orders --latest --plan
 
 // NewCommand returns quorate restore. version is the program's.
 func NewCommand(version string) *cobra.Command {
-	o := newOptions(version)
 	cmd := &cobra.Command{
 		Use:     "restore",
 		Short:   "Restore an Etcd or the etcd of a Talos cluster",
 		Long:    restoreHelp,
 		Example: restoreExample,
 		Args:    cli.UsageArgs(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
+		RunE:    func(*cobra.Command, []string) error { return cli.UsageError(errWhichRestore) },
 	}
-	// Scripts and runbooks select the kind of restore with a flag, so the command itself still
-	// accepts the flags of all its subcommands.
-	flags := cmd.Flags()
-	flags.StringVar(&o.etcd, "etcd", "", "Same as the etcd subcommand.")
-	flags.BoolVar(&o.live, "live", false, "Same as the talos subcommand.")
-	flags.BoolVar(&o.recover, "recover-cluster", false, "Same as the talos-offline subcommand.")
-	flags.AddFlagSet(o.restoreFlags)
-	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
-	o.flags.AddFlags(flags)
-	flags.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
-
 	cmd.AddCommand(newEtcdCommand(version), newKeysCommand(version), newTalosCommand(version), newTalosOfflineCommand(version))
 	return cmd
 }
@@ -81,7 +68,7 @@ func NewCommand(version string) *cobra.Command {
 func newOptions(version string) *options {
 	o := &options{flags: cli.NewConfigFlags(), target: &cli.TargetFlags{}, restoreFlags: pflag.NewFlagSet("restore", pflag.ContinueOnError)}
 	o.livePart.version, o.recoverPart.version = version, version
-	o.flags.ClusterName = nil // --cluster is the TalosCluster
+	o.flags.ClusterName = nil // --cluster could be mistaken for the name of a TalosCluster.
 	o.restoreFlags.BoolVar(&o.recoverQuorum, "recover-quorum", false, "Rebuild the cluster from the most up-to-date surviving member instead of a snapshot.")
 	o.restoreFlags.BoolVar(&o.allowOutdated, "allow-outdated", false,
 		"With --recover-quorum, give up the writes that the backup has and the surviving member lacks.")
@@ -93,7 +80,7 @@ func newOptions(version string) *options {
 
 // addFlags gives a subcommand the flags that every restore has, and the named ones.
 func (o *options) addFlags(cmd *cobra.Command, names ...string) {
-	names = append(names, "snapshot", "time", "revision", "latest", "to-time", "to-revision", "to-latest", "plan", "yes", "confirm")
+	names = append(names, "snapshot", "time", "revision", "latest", "plan", "yes", "confirm")
 	for _, name := range names {
 		cmd.Flags().AddFlag(o.restoreFlags.Lookup(name))
 	}
@@ -102,7 +89,8 @@ func (o *options) addFlags(cmd *cobra.Command, names ...string) {
 
 var errWhichRestore = errors.New("specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down")
 
-func runRestore(cmd *cobra.Command, o options) (err error) {
+// checkAndRun checks the flags that the three kinds of restore share, and runs one of them.
+func (o options) checkAndRun(cmd *cobra.Command, restoreWith func(options, *cobra.Command, *cli.Person) error) (err error) {
 	if err := cli.CheckOutput(o.output, cli.ListFormats); err != nil {
 		return err
 	}
@@ -120,16 +108,5 @@ func runRestore(cmd *cobra.Command, o options) (err error) {
 	if o.allowOutdated && !o.recoverQuorum {
 		return cli.UsageError(errors.New("--allow-outdated requires --recover-quorum"))
 	}
-	p := cli.NewPerson(cmd.InOrStdin(), cmd.ErrOrStderr())
-	if o.etcd != "" {
-		return runEtcd(cmd.Context(), o, p, cmd.OutOrStdout())
-	}
-	if o.live == o.recover || o.live && o.recoverQuorum {
-		return cli.UsageError(errWhichRestore)
-	}
-	if o.recover {
-		o.recoverPart.recoverQuorum, o.recoverPart.allowOutdated = o.recoverQuorum, o.allowOutdated
-		return runRecover(cmd, o.recoverPart, o.livePart, p, o.output)
-	}
-	return runLive(cmd, o.flags, o.livePart, p, o.output)
+	return restoreWith(o, cmd, cli.NewPerson(cmd.InOrStdin(), cmd.ErrOrStderr()))
 }

@@ -80,21 +80,20 @@ func etcdAPI(name string, created chan<- v1alpha1.EtcdOperationSpec) http.Handle
 	}
 }
 
-// The Etcd is named like a subcommand, which the value of --etcd must not select.
+// The Etcd is named like another subcommand.
 func TestEtcdCreatesTheOperation(t *testing.T) {
 	want := v1alpha1.EtcdOperationSpec{
 		Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: "talos"}, Confirm: "talos", ClusterID: "c1",
 		Restore: &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "nightly"}, Snapshot: lostSnapshot, WithoutUndo: true},
 	}
-	for _, form := range []string{"etcd talos", "--etcd talos"} {
-		created := make(chan v1alpha1.EtcdOperationSpec, 2)
-		got := execute(t, "", form+" --override --yes --confirm talos --backup nightly --without-undo --snapshot "+lostSnapshot, serve(t, etcdAPI("talos", created))...)
-		if got.code != cli.ExitOK || len(created) != 1 {
-			t.Fatalf("%s: %d operations, %+v", form, len(created), got)
-		}
-		if spec := <-created; !reflect.DeepEqual(spec, want) {
-			t.Errorf("%s: created %+v, want %+v", form, spec, want)
-		}
+	created := make(chan v1alpha1.EtcdOperationSpec, 2)
+	line := "etcd talos --override --yes --confirm talos --backup nightly --without-undo --snapshot " + lostSnapshot
+	got := execute(t, "", line, serve(t, etcdAPI("talos", created))...)
+	if got.code != cli.ExitOK || len(created) != 1 {
+		t.Fatalf("%d operations, %+v", len(created), got)
+	}
+	if spec := <-created; !reflect.DeepEqual(spec, want) {
+		t.Errorf("created %+v, want %+v", spec, want)
 	}
 }
 
@@ -103,33 +102,28 @@ func TestTalosCreatesTheOperation(t *testing.T) {
 		BackupRef: v1alpha1.LocalRef{Name: "nightly"}, Snapshot: lostSnapshot, Confirm: "prod",
 		WithoutUndo: true, AllowUnconditionalStore: true, AllowUnsignedSnapshot: true, WriteStopDeadlineSeconds: 1200,
 	}
-	for _, form := range []string{"talos", "--live"} {
-		api := &liveAPI{allowed: true}
-		got := execute(t, "y\nprod\n", form+" --override --follow --without-undo --write-stop-deadline 20m --allow-unconditional-store --allow-unsigned --snapshot "+lostSnapshot, serve(t, api)...)
-		if got.code != cli.ExitOK || len(api.created) != 1 || !strings.HasSuffix(got.stdout, " completed\n") {
-			t.Fatalf("%s: %d operations, %+v", form, len(api.created), got)
-		}
-		if spec := *api.created[0].Spec.EtcdRestore; spec != want {
-			t.Errorf("%s: created %+v, want %+v", form, spec, want)
-		}
+	api := &liveAPI{allowed: true}
+	const line = "talos --override --follow --without-undo --write-stop-deadline 20m --allow-unconditional-store --allow-unsigned --snapshot "
+	got := execute(t, "y\nprod\n", line+lostSnapshot, serve(t, api)...)
+	if got.code != cli.ExitOK || len(api.created) != 1 || !strings.HasSuffix(got.stdout, " completed\n") {
+		t.Fatalf("%d operations, %+v", len(api.created), got)
+	}
+	if spec := *api.created[0].Spec.EtcdRestore; spec != want {
+		t.Errorf("created %+v, want %+v", spec, want)
 	}
 }
 
 func TestTalosTakesTheClusterAsAnArgument(t *testing.T) {
-	api := serve(t, http.NotFoundHandler())
-	for _, line := range []string{"talos pier", "talos --cluster pier", "talos pier --cluster pier"} {
-		if got := execute(t, "", line+" --plan", api...); !strings.Contains(got.stderr, "pier") || strings.Contains(got.stderr, "differ") {
-			t.Errorf("%s did not look for the cluster: %+v", line, got)
-		}
+	if got := execute(t, "", "talos pier --plan", serve(t, http.NotFoundHandler())...); !strings.Contains(got.stderr, "pier") {
+		t.Errorf("the command did not look for the cluster: %+v", got)
 	}
 }
 
-func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
+func TestSubcommandsCheckTheirFlags(t *testing.T) {
 	l := newLost(t)
 	etcd, talos := serve(t, etcdAPI("orders", nil)), serve(t, &liveAPI{allowed: true})
 	// Nothing listens on these endpoints.
 	offline := []string{"--bundle", l.bundle, "--store", l.folder, "--snapshot", lostSnapshot, "--node-endpoint", "127.9.8.7:1", "--node-endpoint", "127.9.8.8:1"}
-	older := map[string]string{"etcd orders": "--etcd orders", "talos": "--live", "talos-offline": "--recover-cluster"}
 	for _, tt := range []struct {
 		subcommand, flags string
 		more              []string
@@ -149,7 +143,7 @@ func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 		{"talos-offline", "--plan --write-stop-deadline 25h", offline, cli.ExitUsage, "must be between 30s and 24h"},
 		{"etcd orders", "-y --confirm orders", etcd, cli.ExitFailed, "requires --override"},
 		{"etcd orders", "-y --override", etcd, cli.ExitFailed, "Use --confirm to pass the name"},
-		{"etcd orders", "--plan --to-revision 7", etcd, cli.ExitFailed, "revision 7"},
+		{"etcd orders", "--plan --revision 7", etcd, cli.ExitFailed, "revision 7"},
 		{"talos-offline", "", nil, cli.ExitUsage, "--bundle is required"},
 		{"talos-offline", "--plan", offline, cli.ExitOK, "127.9.8.7:1, 127.9.8.8:1"},
 		{"talos-offline", "--yes --confirm test", offline, cli.ExitFailed, `"test" does not match the cluster name "prod"`},
@@ -157,9 +151,6 @@ func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 		got := execute(t, "", tt.subcommand+" "+tt.flags, tt.more...)
 		if got.code != tt.code || !strings.Contains(got.stdout+got.stderr, tt.says) {
 			t.Errorf("%s %s: got %+v, want exit code %d and %q", tt.subcommand, tt.flags, got, tt.code, tt.says)
-		}
-		if old := execute(t, "", older[tt.subcommand]+" "+tt.flags, tt.more...); old != got {
-			t.Errorf("%s %s: got %+v, but %s gives %+v", tt.subcommand, tt.flags, got, older[tt.subcommand], old)
 		}
 	}
 }
@@ -183,13 +174,12 @@ func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
 		cmd, _, err := parent.Find(strings.Fields(line))
 		check(t, err)
 		for name := range strings.FieldsSeq(own) {
-			if f := cmd.Flag(name); f == nil || f.Hidden || parent.Flag(name) == nil {
-				t.Errorf("%s: --%s is missing or hidden, or quorate restore does not accept it", line, name)
+			if f := cmd.Flag(name); f == nil || f.Hidden {
+				t.Errorf("%s: --%s is missing or hidden", line, name)
 			}
 		}
-		parent.Flags().VisitAll(func(f *pflag.Flag) {
-			isAlias := strings.HasPrefix(f.Name, "to-") || line == "talos" && f.Name == "cluster"
-			if isAlias || slices.Contains(strings.Fields(own), f.Name) {
+		newOptions("").restoreFlags.VisitAll(func(f *pflag.Flag) {
+			if slices.Contains(strings.Fields(own), f.Name) {
 				return
 			}
 			want := outcome{code: cli.ExitUsage, stderr: "unknown flag: --" + f.Name}
@@ -208,21 +198,13 @@ func TestArguments(t *testing.T) {
 		{[]string{"etcd"}, "accepts 1 arg(s), received 0"},
 		{[]string{"etcd", ""}, "the name of the Etcd must not be empty"},
 		{[]string{"talos", ""}, "the name of the TalosCluster must not be empty"},
-		{[]string{"talos", "prod", "--cluster", "test"}, `--cluster "test" and the argument "prod" differ; use only one of them`},
+		{[]string{"talos", "--cluster", "test"}, "unknown flag: --cluster"},
+		{[]string{"--live"}, "unknown flag: --live"},
 		{[]string{"talos-offline", "prod"}, `unknown command "prod" for "quorate restore talos-offline"`},
 		{[]string{"orders"}, `unknown command "orders" for "quorate restore"`},
 	} {
 		if got := execute(t, "", "", tt.args...); got != (outcome{code: cli.ExitUsage, stderr: tt.want}) {
 			t.Errorf("%q: got %+v, want a usage error %q", tt.args, got, tt.want)
 		}
-	}
-}
-
-func TestHelpHidesTheOlderFlags(t *testing.T) {
-	help := execute(t, "", "--help").stdout
-	text, flags, _ := strings.Cut(help, "\nFlags:\n")
-	flags, _, _ = strings.Cut(flags, "\n\n")
-	if strings.TrimSpace(flags) != "-h, --help   help for restore" || strings.Contains(text, "--live") {
-		t.Errorf("want no flag but --help, and nothing about the older flags:\n%s", help)
 	}
 }

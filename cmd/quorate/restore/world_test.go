@@ -102,7 +102,7 @@ func runLiveCommand(t *testing.T, a *liveAPI, in string, args ...string) (code i
 	root := NewCommand("v9.9.9")
 	root.SilenceUsage, root.SilenceErrors = true, true
 	var out, errs bytes.Buffer
-	root.SetArgs(append([]string{"--live", "--server", server.URL, "-n", "default"}, args...))
+	root.SetArgs(append([]string{"talos", "--server", server.URL, "-n", "default"}, args...))
 	root.SetIn(strings.NewReader(in))
 	root.SetOut(&out)
 	root.SetErr(&errs)

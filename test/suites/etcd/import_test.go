@@ -47,7 +47,7 @@ func TestImportIsRestoredByName(t *testing.T) {
 	}
 	name := listed[1].Name
 	p.quorate("backup list yearly", 0, name, "(imported)")
-	p.quorate("backup verify yearly "+name, 0, name+" yes 51 50")
+	p.quorate("backup verify yearly --snapshot "+name, 0, name+" yes 51 50")
 	p.quorate("backup verify yearly", 0, taken+" yes")
 	p.quorate("restore etcd main --plan", 0, taken)
 	p.quorate("restore etcd main --override --follow --snapshot "+name, 0, "imported from a file")

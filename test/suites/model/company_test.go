@@ -107,7 +107,7 @@ func (h *history) runCopy() bool {
 	g.write()
 	for _, t := range []*target{h.newest(), {moments: h.newest().moments}} {
 		if shown := h.readAndCompare(ownIsChosen, t); !shown.says(concurrentWarning) {
-			h.fail(copyIsReported, "backup get %s has no warning: %s", t.flags("--", ""), shown.stderr)
+			h.fail(copyIsReported, "backup get %s has no warning: %s", t.flags(), shown.stderr)
 		}
 	}
 	g.stop()
@@ -145,7 +145,7 @@ func (h *history) checkCopyIsReported(want []string) {
 
 func (h *history) deleteCopy(copied owner, snapshot string) {
 	h.note("delete the copy's history")
-	h.must(errorOf(h.quorate("backup delete %s %s --history --force --yes --confirm %s", backupName, snapshot, copied.Cluster)))
+	h.must(errorOf(h.quorate("backup delete %s --snapshot %s --history --force --yes --confirm %s", backupName, snapshot, copied.Cluster)))
 	h.copied.end()
 	h.takeSnapshot()
 	h.checkCopyIsReported(nil)

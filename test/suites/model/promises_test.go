@@ -159,7 +159,7 @@ const allKeys = "--prefix / -o json"
 
 // readAndCompare breaks a promise unless the backup has the keys of a target.
 func (h *history) readAndCompare(p promise, t *target) output {
-	out, err := h.quorate("backup get %s %s %s", backupName, t.flags("--", ""), allKeys)
+	out, err := h.quorate("backup get %s %s %s", backupName, t.flags(), allKeys)
 	h.compareOutput(p, t, out, err)
 	return out
 }

@@ -46,7 +46,7 @@ func (h *history) restore(choose func() *target) bool {
 // restoreTarget follows the advice of a plan that is blocked, or an operation that is paused, because of authentication.
 func (h *history) restoreTarget(t *target, flags string) (output, error) {
 	const consent = " --allow-disabling-authentication"
-	selection := t.flags("--", "--snapshot=")
+	selection := t.flags()
 	out, err := h.runRestore(selection + " " + flags)
 	if err != nil && out.says("would disable authentication") && h.timeline.current().wasEverClosed() {
 		h.note("paused, because the plan did not know of the authentication")
@@ -184,7 +184,7 @@ func (h *history) awaitSafetySnapshot() (name string) {
 func (h *history) matching(p promise, t *target, got keys, want func(moment) keys) []moment {
 	found := slices.DeleteFunc(slices.Clone(t.moments), func(m moment) bool { return !maps.Equal(got, want(m)) })
 	if last := t.moments[len(t.moments)-1]; len(found) == 0 {
-		h.fail(p, "%s, compared with revision %d: %s", t.flags("", ""), last.revision, difference(got, want(last)))
+		h.fail(p, "%s, compared with revision %d: %s", t.flags(), last.revision, difference(got, want(last)))
 	}
 	return found
 }
@@ -260,7 +260,7 @@ func (h *history) restoreKeys() bool {
 		return false
 	}
 	prefix, overwrite := pick(h, append(prefixes, "/")...), h.oneIn(2)
-	flags := fmt.Sprintf("--prefix %s --overwrite=%t %s", prefix, overwrite, t.flags("--", "--snapshot="))
+	flags := fmt.Sprintf("--prefix %s --overwrite=%t %s", prefix, overwrite, t.flags())
 	h.note("restore keys %s", flags)
 	e, began := h.timeline.current(), time.Now()
 	if _, err := h.quorate("restore keys %s --backup %s %s %s", etcdName, backupName, flags, confirmed); err != nil {

@@ -20,7 +20,7 @@ const revisionBump = 1_000_000_000
 // save writes a target to a file, through Kubernetes or with only the store. file is empty after a refusal or a failure.
 func (h *history) save(t *target, flags string) (file string, shown output) {
 	file = filepath.Join(h.t.TempDir(), "etcd.db")
-	flags = t.flags("--", "--snapshot=") + " " + flags
+	flags = t.flags() + " " + flags
 	isRecorded := h.checkRecorded(h.list()) == nil
 	var err error
 	if h.oneIn(2) {

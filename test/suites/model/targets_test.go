@@ -25,19 +25,19 @@ type target struct {
 // isImplicit reports whether the user leaves the choice to Quorate.
 func (t *target) isImplicit() bool { return t.time.IsZero() && t.revision == 0 && t.snapshot == "" }
 
-// flags returns the target for a command. Commands differ in the prefix of the flags, and in how they take a snapshot.
-func (t *target) flags(prefix, snapshotFlag string) (flags string) {
+// flags returns the target for a command.
+func (t *target) flags() (flags string) {
 	switch {
 	case t.hasNoFlag:
 	case t.latest:
-		flags = prefix + "latest"
+		flags = "--latest"
 	case t.revision != 0:
-		flags = fmt.Sprintf("%srevision %d", prefix, t.revision)
+		flags = fmt.Sprintf("--revision %d", t.revision)
 	case !t.time.IsZero():
-		flags = prefix + "time " + t.time.UTC().Format(time.RFC3339)
+		flags = "--time " + t.time.UTC().Format(time.RFC3339)
 	}
 	if t.snapshot != "" {
-		flags += " " + snapshotFlag + t.snapshot
+		flags += " --snapshot " + t.snapshot
 	}
 	return flags
 }

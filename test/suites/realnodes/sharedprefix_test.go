@@ -58,7 +58,7 @@ spec: {etcdRef: {name: orders}, schedule: "* * * * *", `+sharedStore+`}`, "-n", 
 			}
 		}
 		for _, s := range b.Status.Snapshots {
-			typeLine(t, fmt.Sprintf("quorate backup verify -n %s minutely %s", e.Namespace, s.Name))
+			typeLine(t, fmt.Sprintf("quorate backup verify -n %s minutely --snapshot %s", e.Namespace, s.Name))
 			if seconds[s.Time.Unix()] {
 				contested++
 			}
