@@ -36,9 +36,6 @@ func resolve(from Page, link string) (file, anchor string) {
 	return path.Join(path.Dir(from.Path), file), anchor
 }
 
-// hasMoved reports whether a page only forwards the links of released alerts.
-func hasMoved(page Page) bool { return page.Anchors["this-page-has-moved"] }
-
 func TestLinksResolve(t *testing.T) {
 	pages := readPages(t)
 	for _, page := range pages {
@@ -47,8 +44,8 @@ func TestLinksResolve(t *testing.T) {
 			if file == "" {
 				continue
 			}
-			if _, err := os.Stat(filepath.Join(root, file)); err != nil || hasMoved(pages[file]) {
-				t.Errorf("%s links to %s, which has moved or does not exist", page.Path, link)
+			if _, err := os.Stat(filepath.Join(root, file)); err != nil {
+				t.Errorf("%s links to %s, which does not exist", page.Path, link)
 			} else if anchor != "" && !pages[file].Anchors[anchor] {
 				t.Errorf("%s links to %s, but %s has no such heading", page.Path, link, file)
 			}
@@ -81,17 +78,15 @@ func TestIndexLinksToEveryPage(t *testing.T) {
 		file, _ := resolve(index, link)
 		delete(pages, file)
 	}
-	for file, page := range pages {
-		if !hasMoved(page) {
-			t.Errorf("docs/README.md does not link to %s", file)
-		}
+	for file := range pages {
+		t.Errorf("docs/README.md does not link to %s", file)
 	}
 }
 
 // Messages, samples and comments name pages too.
 func TestNamedPagesExist(t *testing.T) {
 	grep := exec.CommandContext(t.Context(), "git", "grep", "-IoE", `docs/[a-z/-]+\.md`, "--", ".",
-		":!test/checklist/checklist_test.go", ":!test/harness/manual/testdata")
+		":!test/checklist/checklist_test.go", ":!test/suites/released/testdata")
 	grep.Dir = root
 	out, err := grep.Output()
 	if err != nil {
@@ -100,8 +95,8 @@ func TestNamedPagesExist(t *testing.T) {
 	pages := readPages(t)
 	for line := range strings.Lines(string(out)) {
 		file, named, _ := strings.Cut(strings.TrimSpace(line), ":")
-		if page, ok := pages[named]; !ok || hasMoved(page) {
-			t.Errorf("%s names %s, which has moved or does not exist", file, named)
+		if _, ok := pages[named]; !ok {
+			t.Errorf("%s names %s, which does not exist", file, named)
 		}
 	}
 }
