@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
-const keptReason = "ErrOtherCluster: another cluster than this member's: the disk is of cluster 0df818194e3a8c32 and this member belongs to 8e9e05c52164694d: give it a volume of its own, or an empty one"
+const keptReason = "ErrOtherCluster: the cluster ID does not match: the disk belongs to cluster df818194e3a8c32, but this member belongs " +
+	`to 8e9e05c52164694d: give this member its own volume or an empty one [disk="WAL" cluster=df818194e3a8c32 member=0]`
 
 // A new Etcd on the volumes of a deleted one says whose they are and how to take them
 // over; one that was given a wrong ID says both.

@@ -241,7 +241,7 @@ func TestWhenALostMemberIsReplaced(t *testing.T) {
 	exit := func(cause agent.Cause) boundary {
 		return allOf(memberDown(2), func(_ *life, s *state.Observed) {
 			ended := s.Pod(2).Status.InitContainerStatuses[0].State.Terminated
-			ended.ExitCode, ended.Message = 1, string(cause)+": why"
+			ended.ExitCode, ended.Message = 1, string(cause)+`: why [disk="no WAL" cluster=0 member=0]`
 		})
 	}
 	lost, removed := exit(agent.CauseDiskLost), exit(agent.CausePermanentlyRemoved)

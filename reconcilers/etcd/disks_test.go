@@ -24,7 +24,7 @@ func TestRecordingsAreReadOnceNoDiskHasData(t *testing.T) {
 	for of, want := range map[string]bool{"main": true, "other": false} {
 		o := newDestroyedObjects()
 		for i := range 3 {
-			o.ended(i, 10, "ErrDiskLost: no log")
+			o.ended(i, 10, lostDiskReason)
 		}
 		o.etcd.Status.Members = []v1alpha1.EtcdMember{
 			{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-1", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter},
@@ -49,8 +49,8 @@ func TestRecordingsAreReadOnceNoDiskHasData(t *testing.T) {
 
 func TestDisksAreReportedWithoutQuorum(t *testing.T) {
 	o := newDestroyedObjects()
-	o.ended(1, 10, "ErrDiskLost: no log")
-	o.ended(2, 10, "ErrDiskLost: no log")
+	o.ended(1, 10, lostDiskReason)
+	o.ended(2, 10, lostDiskReason)
 	o.etcd.Status.Members = []v1alpha1.EtcdMember{
 		{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-1", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter},
 	}

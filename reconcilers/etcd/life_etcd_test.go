@@ -157,14 +157,20 @@ func (l *life) follow(f rejoin.Facts, ordinal int, disk *played, founders int, c
 			disk.cluster, disk.member = l.cluster, rejoin.ID(l.joined)
 			return ""
 		case rejoin.Wait:
-			return "ErrWaited: waited for too long: " + v.Reason
+			return "ErrWaited: waited for too long: " + v.Reason + reportedFields(f, v)
 		default:
-			if agent.Name(v.Err) == string(agent.CauseOtherCluster) {
-				v.Reason += ` [disk="` + string(f.Disk.State) + `" cluster=` + disk.cluster.String() + " member=0]"
-			}
-			return agent.Name(v.Err) + ": " + v.Reason
+			return agent.Name(v.Err) + ": " + v.Reason + reportedFields(f, v)
 		}
 	}
+}
+
+// reportedFields returns the end of the agent's termination message.
+func reportedFields(f rejoin.Facts, v rejoin.Verdict) string {
+	var lost rejoin.ID
+	if i := slices.IndexFunc(f.Live.Members, f.Mine); i >= 0 && agent.Name(v.Err) == string(agent.CauseDiskLost) && v.By == rejoin.ByList {
+		lost = f.Live.Members[i].ID
+	}
+	return ` [disk="` + string(f.Disk.State) + `" cluster=` + f.Disk.ClusterID.String() + " member=" + lost.String() + "]"
 }
 
 func portOf(text string) string {

@@ -15,13 +15,16 @@ import (
 	"github.com/quorate/quorate/guard"
 )
 
+// lostDiskReason is the termination message of an initial member whose WAL is gone.
+const lostDiskReason = `ErrDiskLost: no log [disk="no WAL" cluster=0 member=0]`
+
 // The agent joined anew before the pod's status said so: the new learner is neither
 // removed nor written into the ledger, and its volume stays.
 //
 // covers: A-4
 func TestSuccessorIsNoLostMember(t *testing.T) {
 	d := newDestroyed(t, func(o *destroyedObjects) {
-		o.ended(1, 10, "ErrDiskLost: the member's disk is lost: member 42728ac423c3d8e6 (main-1) has run")
+		o.ended(1, 10, `ErrDiskLost: the member's disk is lost [disk="no WAL" cluster=0 member=42728ac423c3d8e6]`)
 		o.members[1] = guard.Member{ID: 0x83bcae4ca2f78b1c, PeerURLs: o.members[1].PeerURLs, Learner: true}
 	})
 	d.cycles(mostCycles)
@@ -62,7 +65,7 @@ func TestVolumeOfSuccessorStays(t *testing.T) {
 		"it refuses differently": func(p *corev1.Pod) { p.Status.InitContainerStatuses[0].State.Terminated.Message = "ErrFailed: no" },
 	} {
 		d := newDestroyed(t, func(o *destroyedObjects) {
-			o.ended(1, 10, "ErrDiskLost: no log")
+			o.ended(1, 10, lostDiskReason)
 			o.members = slices.Delete(o.members, 1, 2)
 		})
 		d.r.Live = interceptor.NewClient(d.api, interceptor.Funcs{

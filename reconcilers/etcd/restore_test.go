@@ -32,7 +32,7 @@ var losses = []struct {
 		o.members = slices.Delete(o.members, 1, 2)
 	}, []string{"delete *v1.PersistentVolumeClaim data-main-1", "delete *v1.Pod main-1"}},
 	{"a lost disk", func(o *destroyedObjects) {
-		o.ended(1, 10, "ErrDiskLost: no log")
+		o.ended(1, 10, lostDiskReason)
 		o.members[1].Healthy = false
 	}, []string{"remove member a1", "delete *v1.PersistentVolumeClaim data-main-1", "delete *v1.Pod main-1"}},
 	{"a member removed by somebody else", func(o *destroyedObjects) {

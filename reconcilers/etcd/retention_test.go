@@ -108,7 +108,7 @@ func TestEmptyPVCMakesWayForTheRetainedVolume(t *testing.T) {
 	s.must(s.api.Get(t.Context(), client.ObjectKey{Namespace: "plant", Name: "main-0"}, pod))
 	pod.Status.Conditions, pod.Status.ContainerStatuses = nil, nil
 	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{
-		Name: render.PrepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 10, Message: "ErrDiskLost: no log"}},
+		Name: render.PrepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 10, Message: lostDiskReason}},
 	}}
 	s.must(s.api.Status().Update(t.Context(), pod))
 	s.r.Recovery = true

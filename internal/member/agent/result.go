@@ -16,7 +16,7 @@ type Result struct {
 	Cause Cause
 	// Text is the reason for people. It begins with the Cause.
 	Text string
-	// Disk is empty if the agent failed before it had read the disk.
+	// Disk is empty if the message has no fields, as when the agent failed before it had read the disk.
 	Disk rejoin.DiskState
 	// DiskClusterID is the cluster that the disk's WAL belongs to, or 0.
 	DiskClusterID rejoin.ID
@@ -64,7 +64,7 @@ func TerminationMessage(err error) string {
 	return text[:min(len(text), maxMessage-len(fields))] + fields
 }
 
-// ParseResult reads the termination message of an agent of this release or of an earlier one.
+// ParseResult reads an agent's termination message.
 func ParseResult(message string) Result {
 	r := Result{Text: strings.TrimSpace(message)}
 	name, _, _ := strings.Cut(r.Text, ":")
@@ -72,34 +72,10 @@ func ParseResult(message string) Result {
 	r.Protocols = parseProtocols(r)
 	fields := fieldsPattern.FindStringSubmatch(r.Text)
 	if fields == nil {
-		return withFieldsFromText(r)
+		return r
 	}
 	r.Text = strings.TrimSuffix(r.Text, fields[0])
 	r.Disk, r.DiskClusterID, r.LostMemberID = rejoin.DiskState(fields[1]), idOrZero(fields[2]), idOrZero(fields[3])
-	return r
-}
-
-var (
-	releasedDiskCluster = regexp.MustCompile(`the disk is of cluster ([0-9a-f]+)`)
-	releasedLostMember  = regexp.MustCompile(`\bmember ([0-9a-f]{12,16})\b`)
-)
-
-// withFieldsFromText understands the agents up to release 77a6fe7, which wrote no fields. Members
-// keep such an agent until their rolling update. The phrases are those of the released binaries,
-// so they must not follow a rewording of today's messages.
-func withFieldsFromText(r Result) Result {
-	switch {
-	case r.Cause == CauseDiskLost, strings.Contains(r.Text, "this disk is empty"):
-		r.Disk = rejoin.NoWAL
-	case strings.Contains(r.Text, "the IDs in the WAL cannot be read"):
-		r.Disk = rejoin.UnreadableWAL
-	}
-	if found := releasedDiskCluster.FindStringSubmatch(r.Text); found != nil {
-		r.Disk, r.DiskClusterID = rejoin.HasWAL, idOrZero(found[1])
-	}
-	if found := releasedLostMember.FindStringSubmatch(r.Text); found != nil && r.Cause == CauseDiskLost {
-		r.LostMemberID = idOrZero(found[1])
-	}
 	return r
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/guard/rejoin"
 )
 
-// The released messages are copies of what 77a6fe7 and f10d3147 write, and must stay as they are.
+// The released messages are copies of what f10d3147 writes, and must stay as they are.
 func TestResult(t *testing.T) {
 	peerURLs := []string{"http://main-1:2380"}
 	self := rejoin.Self{Name: "main-1", Ordinal: 1, Replicas: 3, ClusterID: 0xc1, PeerURLs: peerURLs, Founder: true}
@@ -18,38 +18,32 @@ func TestResult(t *testing.T) {
 	}
 	empty := rejoin.Disk{State: rejoin.NoWAL}
 	for name, tc := range map[string]struct {
-		facts      rejoin.Facts
-		released   string // by 77a6fe7
-		withFields string // by f10d3147
-		want       Result
+		facts    rejoin.Facts
+		released string
+		want     Result
 	}{
 		"a lost disk": {
 			rejoin.Facts{Disk: empty, Live: list(rejoin.Member{ClientURLs: []string{"http://main-1:2379"}})},
-			"ErrDiskLost: the member's disk is lost: member 42728ac423c3d8e6 (main-1) has run with the peer URLs [http://main-1:2380] and this disk has no WAL: it must be removed and joined afresh",
 			`ErrDiskLost: the member's disk is lost: member 42728ac423c3d8e6 (main-1) has run with the peer URLs [http://main-1:2380], but this disk has no WAL: the member must be removed and added again [disk="no WAL" cluster=0 member=42728ac423c3d8e6]`,
 			Result{Cause: CauseDiskLost, Disk: rejoin.NoWAL, LostMemberID: 0x42728ac423c3d8e6},
 		},
 		"an initial member with a database and no WAL": {
 			rejoin.Facts{Disk: empty, Live: list(rejoin.Member{}), Applied: rejoin.Witness{Answer: rejoin.Yes}},
-			"ErrDiskLost: the member's disk is lost: the disk has a database (yes) and no WAL, so this founder has run: it must be removed and joined afresh, or the cluster restored from a backup",
 			`ErrDiskLost: the member's disk is lost: the disk has a database (yes) but no WAL, so this initial member has run before: the member must be removed and added again, or the cluster restored from a backup [disk="no WAL" cluster=0 member=0]`,
 			Result{Cause: CauseDiskLost, Disk: rejoin.NoWAL},
 		},
 		"an empty disk and no answer": {
 			rejoin.Facts{Disk: empty},
-			"ErrWaited: waited for too long (5m0s): not yet: this disk is empty and cluster c1 does not answer (refused): heal its members; if all their disks are lost, restore it from a backup",
 			`ErrWaited: timed out (5m0s): not yet: this disk is empty and cluster c1 does not answer (): bring its members back; if all their disks are lost, restore the cluster from a backup [disk="no WAL" cluster=0 member=0]`,
 			Result{Cause: CauseWaited, Disk: rejoin.NoWAL},
 		},
 		"a damaged WAL": {
 			rejoin.Facts{Disk: rejoin.Disk{State: rejoin.UnreadableWAL}},
-			"ErrMembershipCheckFailed: whether the member was removed cannot be told: the IDs in the WAL cannot be read (not a WAL) and the cluster does not answer (refused): heal the cluster, or replace this member's volume",
 			`ErrMembershipCheckFailed: cannot determine whether the member was removed: the IDs in the WAL cannot be read () and the cluster does not answer (): restore the quorum, or replace this member's volume [disk="unreadable WAL" cluster=0 member=0]`,
 			Result{Cause: CauseCheckFailed, Disk: rejoin.UnreadableWAL},
 		},
 		"the disk of another cluster": {
 			rejoin.Facts{Disk: rejoin.Disk{State: rejoin.HasWAL, MemberID: 0xa1, ClusterID: 0xdf818194e3a8c32}},
-			"ErrOtherCluster: another cluster than this member's: the disk is of cluster df818194e3a8c32 and this member belongs to c1: give it a volume of its own, or an empty one",
 			`ErrOtherCluster: the cluster ID does not match: the disk belongs to cluster df818194e3a8c32, but this member belongs to c1: give this member its own volume or an empty one [disk="WAL" cluster=df818194e3a8c32 member=0]`,
 			Result{Cause: CauseOtherCluster, Disk: rejoin.HasWAL, DiskClusterID: 0xdf818194e3a8c32},
 		},
@@ -63,9 +57,8 @@ func TestResult(t *testing.T) {
 					t.Errorf("ParseResult(%q)\n got %+v\nwant %+v", message, got, want)
 				}
 			}
-			check(tc.released+"\n", tc.released)
-			text, _, _ := strings.Cut(tc.withFields, " [disk=")
-			check(tc.withFields+"\n", text)
+			text, _, _ := strings.Cut(tc.released, " [disk=")
+			check(tc.released+"\n", text)
 
 			tc.facts.Self = self
 			j := Judgement{rejoin.Judge(tc.facts), tc.facts}

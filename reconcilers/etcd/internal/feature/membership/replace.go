@@ -68,9 +68,9 @@ func (r *Reconciler) replaceIfLost(ctx context.Context, ordinal int) error {
 
 // isLostMember reports whether a lost disk is that of a listed member. After the lost member is
 // removed, its agent may join as a new one before the pod's status shows that. A result without a
-// member ID comes from an initial member, which is never a learner.
+// member ID comes from an initial member, which is never a learner. A result without fields identifies no member.
 func isLostMember(result agent.Result, m guard.Member) bool {
-	return uint64(result.LostMemberID) == m.ID || result.LostMemberID == 0 && !m.Learner
+	return uint64(result.LostMemberID) == m.ID || result.Disk != "" && result.LostMemberID == 0 && !m.Learner
 }
 
 func hasEverRun(pod *corev1.Pod) bool {

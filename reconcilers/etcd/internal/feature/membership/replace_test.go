@@ -10,8 +10,9 @@ import (
 // A disk is lost for the member that the agent names, and for no member that has
 // joined in its place since; who names nobody is a founder.
 func TestIsLostMember(t *testing.T) {
-	const lost = "ErrDiskLost: the member's disk is lost: member 42728ac423c3d8e6 (main-1) has run with the peer URLs [http://main-1:2380]"
-	const founder = "ErrDiskLost: the member's disk is lost: the disk has a database and no WAL, so this founder has run"
+	const text = "ErrDiskLost: the member's disk is lost"
+	const lost = text + ` [disk="no WAL" cluster=0 member=42728ac423c3d8e6]`
+	const founder = text + ` [disk="no WAL" cluster=0 member=0]`
 	for _, c := range []struct {
 		name   string
 		reason string
@@ -22,6 +23,7 @@ func TestIsLostMember(t *testing.T) {
 		{"its successor", lost, guard.Member{ID: 0x83bcae4ca2f78b1c, Learner: true}, false},
 		{"its successor, a voter already", lost, guard.Member{ID: 0x83bcae4ca2f78b1c, Started: true}, false},
 		{"a founder", founder, guard.Member{ID: 0x42728ac423c3d8e6, Started: true}, true},
+		{"an agent that writes no fields", text, guard.Member{ID: 0x83bcae4ca2f78b1c, Started: true}, false},
 		{"a founder's successor", founder, guard.Member{ID: 0x83bcae4ca2f78b1c, Learner: true, Started: true}, false},
 	} {
 		if got := isLostMember(agent.ParseResult(c.reason), c.member); got != c.want {
