@@ -147,9 +147,9 @@ func (p RecoveryPlan) sharingObstacle(e *v1alpha1.Etcd, order v1alpha1.EtcdOpera
 	}
 	isShared := meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionClusterShared) || isJoining(e) ||
 		HasStartedForeignMembers(e) || p.hasUnidentifiedMembers(e)
-	isListDropped := isShared && len(e.Status.ForeignMembers) == 0 // An older CRD does that.
+	isUnlisted := isShared && len(e.Status.ForeignMembers) == 0 // otherSideObstacle explains that.
 	for _, id := range order.WithoutForeign {
-		if !IsForeign(e, id) && !isListDropped {
+		if !IsForeign(e, id) && !isUnlisted {
 			return fmt.Sprintf("Cannot give up member %s: status.foreignMembers does not list that ID. "+
 				"To exclude a member of this Etcd, use --without (spec.without) with its name.", id)
 		}

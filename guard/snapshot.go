@@ -31,20 +31,6 @@ func SafetyProgress(r *v1alpha1.SnapshotRequest, b *v1alpha1.EtcdBackup) v1alpha
 	return v1alpha1.SafetyStatus{}
 }
 
-// PartsFailure says why a safety snapshot cannot be taken in two parts. It returns nothing while the
-// parts are worth waiting for.
-func PartsFailure(r *v1alpha1.SnapshotRequest, b *v1alpha1.EtcdBackup, now time.Time) string {
-	progress := SafetyProgress(r, b)
-	hasBase := slices.ContainsFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return !s.Time.Before(&r.Since) && !s.Time.After(now) })
-	switch {
-	case !r.InParts:
-		return "The Etcd CRD is older than the manager. Upgrade the CRDs."
-	case progress.Requested.IsZero() && hasBase && !IsTakingSnapshot(b) && now.Sub(r.Since.Time) >= noticeWithin:
-		return fmt.Sprintf("EtcdBackup %s does not report status.safety. Upgrade the CRDs.", b.Name)
-	}
-	return progress.Failure
-}
-
 // noticeWithin is the time that a backup has to notice a request. Until then, a failure in its
 // status may be that of an earlier attempt.
 const noticeWithin = 15 * time.Second

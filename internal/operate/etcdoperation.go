@@ -78,7 +78,7 @@ func (p *EtcdPlan) Operation(now time.Time) (*v1alpha1.EtcdOperation, Change) {
 		if p.Blocked != "" {
 			return errors.New(p.Blocked)
 		}
-		return explainOldCRD(kube.Create(ctx, op.DeepCopy()), op.Spec.Restore != nil && op.Spec.Restore.Target != nil)
+		return kube.Create(ctx, op.DeepCopy())
 	}}
 }
 

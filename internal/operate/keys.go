@@ -1,12 +1,10 @@
 package operate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -95,17 +93,12 @@ func (p *KeysPlan) chooseSource(ctx context.Context, kube client.Reader, e *v1al
 	return nil
 }
 
-const tooOldForKeys = "This installation of Quorate is too old to restore keys, and nothing was changed. Upgrade its CRDs and its manager."
-
 func (p *KeysPlan) count(ctx context.Context, kube client.Client, show func(line string)) (err error) {
 	op := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, GenerateName: p.Order.EtcdRef.Name + "-plan-keys-"}, Spec: *p.Order.DeepCopy()}
 	op.Spec.RestoreKeys.DryRun = true
 	creating, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout) // An interruption must not hide the name.
 	defer cancel()
-	if err := kube.Create(creating, op); isUnknownKind(err) {
-		p.Blocked = tooOldForKeys
-		return nil
-	} else if err != nil {
+	if err := kube.Create(creating, op); err != nil {
 		return errors.New("create the dry run that counts the keys: " + strings.Join(Reasons(err), " "))
 	}
 	defer func() {
@@ -121,8 +114,6 @@ func (p *KeysPlan) count(ctx context.Context, kube client.Client, show func(line
 		}
 	})
 	switch {
-	case op.Status.Phase == v1alpha1.PhasePaused && strings.Contains(op.Status.Message, v1alpha1.RestoreKeysMarker):
-		p.Blocked = tooOldForKeys
 	case op.Status.Phase == v1alpha1.PhasePaused:
 		p.Blocked = op.Status.Message
 	case ctx.Err() != nil:
@@ -135,13 +126,6 @@ func (p *KeysPlan) count(ctx context.Context, kube client.Client, show func(line
 		p.Keys, p.Order.RestoreKeys.PlannedRevision = op.Status.Keys, op.Status.Keys.PlannedRevision
 	}
 	return nil
-}
-
-// isUnknownKind recognizes the refusal by an older CRD.
-func isUnknownKind(err error) bool {
-	return slices.ContainsFunc(cmp.Or(causesOf(err), &metav1.StatusDetails{}).Causes, func(c metav1.StatusCause) bool {
-		return c.Type == metav1.CauseTypeFieldValueNotSupported && c.Field == "spec.kind"
-	})
 }
 
 // HasWrites reports whether the operation would write a key.

@@ -88,7 +88,7 @@ func NewRestore(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOper
 func CreateOperation(ctx context.Context, kube client.Writer, op *v1alpha1.TalosOperation) error {
 	op.Annotations = requester(ctx, kube)
 	if err := kube.Create(ctx, op); err != nil {
-		return fmt.Errorf("create the operation: %w", explainOldCRD(err, op.Spec.EtcdRestore != nil && op.Spec.EtcdRestore.Target != nil))
+		return fmt.Errorf("create the operation: %w", err)
 	}
 	return nil
 }

@@ -3,12 +3,9 @@ package operate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -119,17 +116,4 @@ func lostAfter(t *v1alpha1.RestoreTarget, s listed.Span) string {
 		return "All writes that have not reached the object store are lost."
 	}
 	return fmt.Sprintf("All writes that have not reached the object store are lost. It has those up to %s (revision %d).", conditions.Time(s.To.Time), s.ToRevision)
-}
-
-// ErrOldCRD means that the installed CRD has no field for a target.
-var ErrOldCRD = errors.New("the installed CRDs are too old to restore to a time, a revision or the latest state, so nothing was changed. Upgrade Quorate with its CRDs, or restore a snapshot")
-
-// explainOldCRD recognizes the refusal by a CRD that drops the target, and then misses the name of the snapshot.
-func explainOldCRD(err error, hasTarget bool) error {
-	if details := causesOf(err); hasTarget && details != nil && slices.ContainsFunc(details.Causes, func(c metav1.StatusCause) bool {
-		return c.Type == metav1.CauseTypeFieldValueRequired && strings.HasSuffix(c.Field, ".snapshot")
-	}) {
-		return ErrOldCRD
-	}
-	return err
 }

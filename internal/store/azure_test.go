@@ -105,7 +105,7 @@ func TestAzureFromBackup(t *testing.T) {
 	}
 }
 
-// An older CRD drops the provider. The backup must then fail before it has a client.
+// Without the provider, the backup must fail before it has a client.
 func TestAzureSecretWithoutProvider(t *testing.T) {
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "factory"}, Spec: v1alpha1.EtcdBackupSpec{ObjectStore: v1alpha1.ObjectStore{
 		Endpoint: "https://account.example.com", Bucket: "backups", CredentialsRef: v1alpha1.LocalRef{Name: "keys"},
@@ -114,7 +114,7 @@ func TestAzureSecretWithoutProvider(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "keys"}, Data: map[string][]byte{"accountName": []byte("account"), "accountKey": []byte(accountKey)},
 	})
 	_, err := keyring.Lender(nil).FromBackup(t.Context(), api.Build(), b)
-	if !errors.Is(err, store.ErrSettings) || !strings.HasSuffix(err.Error(), "set spec.objectStore.provider to Azure, and upgrade the CRDs if the field is dropped") {
+	if !errors.Is(err, store.ErrSettings) || !strings.HasSuffix(err.Error(), "set spec.objectStore.provider to Azure") {
 		t.Error(err)
 	}
 }

@@ -51,7 +51,7 @@ func TestFirstPartFromBeforeAMismatchIsNotUsed(t *testing.T) {
 				w.begin(nightly.Name)
 				w.findCorruptMember(0)
 				notice(w)
-				if got := guard.PartsFailure(w.etcd.Status.SnapshotRequest, w.get(), time.Now()); !strings.Contains(got, "the first part may be of a member with wrong data") {
+				if got := guard.SafetyProgress(w.etcd.Status.SnapshotRequest, w.get()).Failure; !strings.Contains(got, "the first part may be of a member with wrong data") {
 					t.Errorf("got the failure %q", got)
 				}
 				w.lists("100")

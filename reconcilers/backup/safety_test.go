@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -152,7 +150,7 @@ func TestPartsFail(t *testing.T) {
 	} {
 		beforeRestore(t, nil, func(w *safetyWorld) {
 			cause(w)
-			if got := guard.PartsFailure(w.etcd.Status.SnapshotRequest, w.get(), time.Now()); !strings.Contains(got, want) {
+			if got := guard.SafetyProgress(w.etcd.Status.SnapshotRequest, w.get()).Failure; !strings.Contains(got, want) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 			w.setRequest(&v1alpha1.SnapshotRequest{Since: metav1.Now().Rfc3339Copy(), UndoOf: w.op.Name})
@@ -216,23 +214,5 @@ func TestBackupWithTheSamePrefixKeepsThePartsBeforeTheirRecord(t *testing.T) {
 		w.saveSecondPart()
 		w.end()
 		w.lists("104* 103 100") // The oldest is from before there was a pair, and may be of either.
-	})
-}
-
-func TestOlderCRDEndsTheWaitForParts(t *testing.T) {
-	beforeRestore(t, nil, func(w *safetyWorld) {
-		w.api = interceptor.NewClient(w.api, interceptor.Funcs{
-			SubResourcePatch: func(ctx context.Context, c client.Client, sub string, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
-				o.(*v1alpha1.EtcdBackup).Status.Safety = nil
-				return c.SubResource(sub).Patch(ctx, o, p, opts...)
-			},
-		})
-		w.newManager()
-		w.begin(nightly.Name)
-		w.write(time.Minute)
-		w.run()
-		if w.lists("101 100"); !strings.Contains(guard.PartsFailure(w.etcd.Status.SnapshotRequest, w.get(), time.Now()), "Upgrade the CRDs") {
-			t.Errorf("the Etcd keeps waiting for %+v", w.get().Status)
-		}
 	})
 }

@@ -119,25 +119,10 @@ func TestFailedBaseStopsNoWrite(t *testing.T) {
 	c.want(false, v1alpha1.PhasePaused, "the safety snapshot of the current data failed")
 }
 
-// olderCRD drops status.snapshotRequest.inParts.
-type olderCRD struct{ client.Client }
-
-type olderStatus struct{ client.SubResourceWriter }
-
-func (c olderCRD) Status() client.SubResourceWriter { return olderStatus{c.Client.Status()} }
-
-func (s olderStatus) Patch(ctx context.Context, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
-	if e, ok := o.(*v1alpha1.Etcd); ok && e.Status.SnapshotRequest != nil {
-		e.Status.SnapshotRequest.InParts = false
-	}
-	return s.SubResourceWriter.Patch(ctx, o, p, opts...)
-}
-
 func TestSafetySnapshotFallsBackToAWholeOne(t *testing.T) {
 	for name, row := range map[string]struct {
-		prepare func(*life)
-		cause   func(safetyCase)
-		event   string
+		cause func(safetyCase)
+		event string
 	}{
 		"a failure of the second part": {event: "There is a gap.", cause: func(c safetyCase) {
 			c.report("base", "")
@@ -147,11 +132,6 @@ func TestSafetySnapshotFallsBackToAWholeOne(t *testing.T) {
 			c.report("base", "")
 			c.passFor(2 * time.Minute)
 		}},
-		"an older EtcdBackup CRD": {event: "does not report status.safety", cause: func(c safetyCase) {
-			c.backup.Status.Conditions = nil
-			c.list(v1alpha1.Snapshot{})
-		}},
-		"an older Etcd CRD": {event: "The Etcd CRD is older", prepare: func(l *life) { l.r.Client = olderCRD{l.r.Client} }, cause: func(safetyCase) {}},
 		"a request of an older manager": {cause: func(c safetyCase) {
 			c.d.frozen = true
 			c.etcd().Status.SnapshotRequest = &v1alpha1.SnapshotRequest{Before: "restore " + string(c.op.UID) + " without writes", Since: metav1.NewTime(c.clock.Now()), UndoOf: c.op.Name}
@@ -159,10 +139,7 @@ func TestSafetySnapshotFallsBackToAWholeOne(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if row.prepare == nil {
-				row.prepare = func(*life) {}
-			}
-			c := awaitingBase(t, row.prepare)
+			c := awaitingBase(t)
 			row.cause(c)
 			c.listParts(currentRevision)
 			c.want(true, v1alpha1.PhasePending, "Taking a safety snapshot of the current data before the restore. etcd rejects writes")

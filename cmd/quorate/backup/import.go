@@ -133,7 +133,7 @@ func (o *options) awaitListing(ctx context.Context, b v1alpha1.Backup, name stri
 		return err == nil && slices.ContainsFunc(now.BackupStatus().OtherSnapshots, func(s v1alpha1.Snapshot) bool { return s.Name == name }), err
 	})
 	if wait.Interrupted(err) {
-		return errors.New("the controller has not answered, or it or its CRDs are older than this command")
+		return errors.New("the controller has not answered")
 	}
 	return err
 }

@@ -28,9 +28,9 @@ func TestImportWaitsForTheListing(t *testing.T) {
 		refusal error
 		lists   bool
 	}{
-		"<nil>":                        {lists: true},
-		"request a listing: forbidden": {refusal: errors.New("forbidden")},
-		"the controller has not answered, or it or its CRDs are older than this command": {},
+		"<nil>":                           {lists: true},
+		"request a listing: forbidden":    {refusal: errors.New("forbidden")},
+		"the controller has not answered": {},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, o := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}, newOptions()

@@ -88,9 +88,9 @@ func TestKeysCreatesTheOperation(t *testing.T) {
 }
 
 func TestKeysCreatesNoOperation(t *testing.T) {
-	some, tooOld := counted(v1alpha1.KeyCounts{Created: 3}), "This installation of Quorate is too old to restore keys"
-	oldManager := v1alpha1.EtcdOperationStatus{Phase: v1alpha1.PhasePaused, Message: `Cannot exclude "` + v1alpha1.RestoreKeysMarker + `": it is not a member of this Etcd.`}
-	oldCRD := apierrors.NewInvalid(schema.GroupKind{}, "x", field.ErrorList{field.NotSupported(field.NewPath("spec", "kind"), "restore-keys", []string{"restore"})})
+	some := counted(v1alpha1.KeyCounts{Created: 3})
+	paused := v1alpha1.EtcdOperationStatus{Phase: v1alpha1.PhasePaused, Message: "The revision is compacted."}
+	invalid := apierrors.NewInvalid(schema.GroupKind{}, "x", field.ErrorList{field.Forbidden(field.NewPath("spec"), "not now")})
 	for _, test := range []struct {
 		api   *keysAPI
 		flags string
@@ -102,10 +102,10 @@ func TestKeysCreatesNoOperation(t *testing.T) {
 		{&keysAPI{result: some}, "--prefix /o --plan -o yaml", cli.ExitOK, "plannedRevision: 9"},
 		{&keysAPI{result: some}, "--prefix /o --override --yes --confirm other", cli.ExitFailed, "3 missing"},
 		{&keysAPI{result: counted(v1alpha1.KeyCounts{Kept: 1})}, "--prefix /o --override --yes --confirm orders", cli.ExitOK, "No key would be written"},
-		{&keysAPI{result: oldManager}, "--prefix /o --override --yes --confirm orders", cli.ExitFailed, tooOld},
+		{&keysAPI{result: paused}, "--prefix /o --override --yes --confirm orders", cli.ExitFailed, paused.Message},
 		{&keysAPI{result: some}, "--prefix /o --manifest -o json --override -y --confirm orders", cli.ExitOK, `"kind": "EtcdOperation"`},
-		{&keysAPI{result: oldManager}, "--prefix /o --manifest", cli.ExitFailed, tooOld},
-		{&keysAPI{refusal: oldCRD}, "--prefix /o --override --yes --confirm orders", cli.ExitFailed, tooOld},
+		{&keysAPI{result: paused}, "--prefix /o --manifest", cli.ExitFailed, paused.Message},
+		{&keysAPI{refusal: invalid}, "--prefix /o --override --yes --confirm orders", cli.ExitFailed, "not now"},
 		{&keysAPI{}, "--prefix /o --plan --time 2020-01-02T15:04:05Z", cli.ExitFailed, "No backup can restore"},
 		{&keysAPI{}, "--prefix /o", cli.ExitFailed, "requires --override"},
 		{&keysAPI{}, "--plan", cli.ExitUsage, "--prefix is required"},

@@ -1,9 +1,6 @@
 package restore
 
 import (
-	"io"
-	"net/http"
-	"path"
 	"reflect"
 	"strings"
 	"testing"
@@ -30,22 +27,6 @@ func TestTargetReachesTheOperation(t *testing.T) {
 	}
 	if r := api.created[0].Spec.EtcdRestore; r.Snapshot != "" || !reflect.DeepEqual(r.Target, want) {
 		t.Errorf("created %+v", r)
-	}
-}
-
-func TestOldCRDIsExplained(t *testing.T) {
-	got := execute(t, "", "etcd orders --override --latest", serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if path.Base(r.URL.Path) != "etcdoperations" {
-			etcdAPI("orders", nil)(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusUnprocessableEntity)
-		_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"Invalid","code":422,
-			"details":{"causes":[{"reason":"FieldValueRequired","message":"Required value","field":"spec.restore.snapshot"}]}}`)
-	}))...)
-	if got.code != cli.ExitFailed || !strings.HasPrefix(got.stderr, "the installed CRDs are too old") {
-		t.Errorf("got %+v", got)
 	}
 }
 

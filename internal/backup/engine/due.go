@@ -15,8 +15,6 @@ const (
 	// firstPartNotDue means that it is taken, has failed, or must wait for the recording.
 	firstPartNotDue firstPartState = iota + 1
 	firstPartDue
-	// partsUnsupported means that the CRD drops status.safety. A listed snapshot without it tells the Etcd so.
-	partsUnsupported
 )
 
 // demands has every reason to take a snapshot.
@@ -76,8 +74,6 @@ func nextSnapshot(d demands, now time.Time) dueSnapshot {
 	switch {
 	case d.firstPart == firstPartDue:
 		return dueSnapshot{kind: snapshot.KindFirstPart, why: "a restore waits for it", restore: d.etcd.UndoOf, notBefore: etcdRetryAt}
-	case d.firstPart == partsUnsupported:
-		return dueSnapshot{kind: snapshot.KindRecordingBase, why: "the CRD is too old for a snapshot in parts", notBefore: etcdRetryAt}
 	case d.firstPart == firstPartNotDue: // All other snapshots wait for the restore.
 		return dueSnapshot{}
 	case etcdWaits && now.Unix() > d.etcd.Since.Unix(): // Only a snapshot of a later second answers the request.

@@ -80,7 +80,7 @@ func (c *safety) findSafetyRequest(ctx context.Context) error {
 		status.Safety = nil
 	case status.Safety == nil || !status.Safety.Requested.Equal(&request.Since):
 		status.Safety = &v1alpha1.SafetyStatus{Requested: request.Since}
-		if err := c.host.SaveStatus(ctx); err != nil { // An older CRD drops status.safety.
+		if err := c.host.SaveStatus(ctx); err != nil {
 			return err
 		}
 	}
@@ -104,16 +104,7 @@ func (c *safety) prepareFirstPart(ctx context.Context) error {
 	}
 	c.out.AgainWithin(ProblemRetry) // The end of the operation starts no cycle.
 	c.firstPart = firstPartNotDue
-	if status == nil {
-		isListed := slices.ContainsFunc(c.contents.catalog.StatusSnapshots(), func(s v1alpha1.Snapshot) bool {
-			return !s.Time.Before(&request.Since)
-		})
-		if !isListed {
-			c.firstPart = partsUnsupported
-		}
-		return nil
-	}
-	if status.Failure != "" {
+	if status == nil || status.Failure != "" {
 		return nil
 	}
 	running, held := c.continuous.recording.current(), c.continuous.recording.state().held

@@ -81,7 +81,7 @@ func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v
 		switch {
 		case *field.into == "" && field.key == store.KeyAccessKeyID && len(secret.Data[store.KeyAccountKey]) > 0:
 			return store.Options{}, fmt.Errorf("%w: Secret %s has credentials for Azure; "+
-				"set spec.objectStore.provider to Azure, and upgrade the CRDs if the field is dropped", store.ErrSettings, name)
+				"set spec.objectStore.provider to Azure", store.ErrSettings, name)
 		case *field.into == "" && field.key != store.KeySessionToken:
 			return store.Options{}, fmt.Errorf("%w: Secret %s has no key %s; add the store's credentials to the Secret",
 				store.ErrSettings, name, field.key)

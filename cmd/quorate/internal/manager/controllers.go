@@ -290,7 +290,7 @@ func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
 func (c *controllers) etcds(m term) error {
 	c.members = &etcd.Reconciler{
 		Recovery: m.recovery, Lend: c.restores.lends, ManagerNamespace: c.options.Namespace, Version: c.options.Version,
-		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Client: strictStatus{m.GetClient()}, Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("etcd"), Metrics: c.metrics,
 		Images: etcd.Images{Agent: m.agentImage, Etcd: c.options.EtcdImage}, LearnerGrace: c.options.LearnerGrace, Gate: m.gate,
 		ReserveDisruptions: !c.options.DisableReservations,

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/admission/doctor"
@@ -28,9 +29,17 @@ const (
 	driftTimeout  = 10 * time.Second
 )
 
-// driftWatch compares the live CRDs with those that this binary carries. Drift
-// stops nothing: the live CRD still refuses by its own rules. It is said in a
-// metric, in the log, and once in an Event on the CRD.
+// strictStatus fails a write of a status with a field that the installed CRD lacks. The API server would otherwise drop the field,
+// and the Etcd controller would act on an intent that is not recorded. The Talos and backup controllers do not use it, because
+// they must work with the CRDs that a restore brings back.
+type strictStatus struct{ client.Client }
+
+func (c strictStatus) Status() client.SubResourceWriter {
+	return client.WithFieldValidation(c.Client, metav1.FieldValidationStrict).Status()
+}
+
+// driftWatch is the one place that reports outdated CRDs. It compares the live CRDs with those that this binary carries, and
+// reports a difference in a metric, in the log, and once in an Event on the CRD.
 type driftWatch struct {
 	namespace  string
 	want       []*apiextensionsv1.CustomResourceDefinition
@@ -87,7 +96,7 @@ func (d *driftWatch) compare(ctx context.Context, want *apiextensionsv1.CustomRe
 		d.told[want.Name] = seen != ""
 		return nil
 	}
-	d.log.Info("the installed CRD differs from the CRD of this version", "crd", want.Name, "seen", seen)
+	d.log.Info(seen, "crd", want.Name)
 	if err := d.tell(ctx, live, seen); err != nil {
 		return err // told at the next look
 	}
@@ -95,11 +104,14 @@ func (d *driftWatch) compare(ctx context.Context, want *apiextensionsv1.CustomRe
 	return nil
 }
 
-// driftOf is what differs, or empty.
+const applyCRDs = "The CRDs are outdated or were changed. Apply those of the manager's release, with helm upgrade or with " +
+	"kubectl apply --server-side -k manifests/crd. Until then, an Etcd whose status needs a missing field is not reconciled. "
+
+// driftOf says what to do and what differs, or is empty. The advice comes first, because an Event's note is cut.
 func driftOf(want, live *apiextensionsv1.CustomResourceDefinition) string {
 	for _, f := range doctor.JudgeCRD(want, live) {
 		if f.State != doctor.OK {
-			return f.Seen + ". " + f.Remedy
+			return applyCRDs + f.Seen + "."
 		}
 	}
 	return ""

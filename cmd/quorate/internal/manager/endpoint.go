@@ -46,8 +46,8 @@ func healthEndpoint(address string, ready func(*http.Request) error) *endpoint {
 	return &endpoint{name: "probes", address: address, handler: mux}
 }
 
-// onceWebhookIsReady is the readiness of a manager without a webhook. An older manager serves the
-// webhook itself, and a rolling update must keep it until the webhook's own pods can take over.
+// onceWebhookIsReady is the readiness of a manager without a webhook. Whoever waits for the manager's Deployment, as the
+// quick start does, can then send requests.
 func onceWebhookIsReady(client kubernetes.Interface, namespace string) func(*http.Request) error {
 	var wasReady atomic.Bool
 	return func(r *http.Request) error {

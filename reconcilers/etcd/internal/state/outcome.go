@@ -15,7 +15,6 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // How soon an Etcd is reconciled again.
@@ -158,19 +157,13 @@ func (o *Outcome) HoldChanges(reason, text string) {
 	o.Await(text)
 }
 
-// RecordPeerTLS stores status.peerTLS if it has changed. It returns ErrSkipToStatus if an older CRD drops a state that
-// the spec does not imply, because the pods would then be rendered with another protocol.
+// RecordPeerTLS stores status.peerTLS if it has changed, before any pod is rendered with that protocol.
 func (o *Outcome) RecordPeerTLS(ctx context.Context, wanted v1alpha1.PeerTLSState) error {
 	if o.Status.PeerTLS == wanted {
 		return nil
 	}
 	o.Status.PeerTLS = wanted
-	if err := o.WriteStatus(ctx); err != nil || (render.Names{Etcd: o.Stored}).PeerTLS() == wanted {
-		return err
-	}
-	o.FailAndRetry(RequeueBlocked, v1alpha1.ErrTLSUndecided, "Quorate changes nothing, because the Etcd CRD is older than the manager, "+
-		"and cannot record that the members use TLS. Apply the CRDs of this release.")
-	return ErrSkipToStatus
+	return o.WriteStatus(ctx)
 }
 
 // maxReplaced is the most that status.lineage.replaced can hold.

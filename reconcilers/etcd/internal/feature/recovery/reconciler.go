@@ -45,7 +45,7 @@ type jobMemory struct {
 	stalledSince map[replacing.Action]time.Time
 	// silentSince has since when each running staging pod has not answered.
 	silentSince map[types.UID]time.Time
-	// writeStop is the operation's status.writeStop, which an older CRD drops.
+	// writeStop is the operation's status.writeStop, for the reconciles that cannot read the operation.
 	writeStop  *v1alpha1.WriteStop
 	safety     safetyMemory
 	storeCheck storecheck.Memory

@@ -111,12 +111,12 @@ func answerOf(s *state.Observed, kind replacing.Request, b *v1alpha1.EtcdBackup)
 		return judgeSnapshot(s, kind, b.Status.Snapshots[i])
 	}
 	if kind == replacing.FirstPart || kind == replacing.SecondPart {
-		switch why := guard.PartsFailure(request, b, now); {
-		case why != "":
-			return replacing.PartsFailed, why
+		switch progress := guard.SafetyProgress(request, b); {
+		case progress.Failure != "":
+			return replacing.PartsFailed, progress.Failure
 		case kind == replacing.SecondPart:
 			return replacing.NoAnswer, ""
-		case guard.SafetyProgress(request, b).Base != "":
+		case progress.Base != "":
 			return replacing.Saved, ""
 		}
 	}

@@ -190,11 +190,7 @@ func (r stager) skipStaging(ctx context.Context, staging *v1alpha1.Staging, why 
 const maxSkipped = 600
 
 func (r stager) recordStaging(ctx context.Context, staging *v1alpha1.Staging) error {
-	err := r.Operations.record(ctx, r.operation, func(status *v1alpha1.EtcdOperationStatus) { status.Staging = staging.DeepCopy() })
-	if err == nil && r.operation.Status.Staging == nil { // An older CRD drops the field. The copy in memory lasts until the next write.
-		r.operation.Status.Staging = &v1alpha1.Staging{Since: staging.Since, Ended: staging.Since, Skipped: "the EtcdOperation CRD is older than the manager"}
-	}
-	return err
+	return r.Operations.record(ctx, r.operation, func(status *v1alpha1.EtcdOperationStatus) { status.Staging = staging.DeepCopy() })
 }
 
 // confirm sets built, or else skips the staging after all.
