@@ -1,6 +1,7 @@
 package guard_test
 
 import (
+	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,34 @@ func TestFingerprintIsStable(t *testing.T) {
 	recorded := []string{"35563a758a9996e5"}
 	if !guard.HasCompleted(recorded, "again", spec) || guard.HasCompleted(recorded, "other", spec) {
 		t.Errorf("want only the name again to have the fingerprint %s", recorded)
+	}
+}
+
+// The specs have every field of release 0.7, so renaming, reordering or removing one changes a fingerprint.
+func TestFingerprintsOfAllFieldsAreStable(t *testing.T) {
+	const target = `{"time":"2030-01-02T15:04:05Z","revision":7,"latest":true,"baseSnapshot":"base"}`
+	wantFingerprint[v1alpha1.EtcdOperationSpec](t, "7a2e0f47e4a6eccf", `
+		{"kind":"restore","etcdRef":{"name":"orders"},"confirm":"orders","clusterID":"c1",
+		"restore":{"backupRef":{"name":"hourly"},"snapshot":"a","target":`+target+`,"withoutUndo":true,
+			"allowDisablingAuthentication":true,"writeStopDeadlineSeconds":60},
+		"restoreKeys":{"prefix":"/a","backupRef":{"name":"hourly"},"snapshot":"a","target":`+target+`,"overwrite":true,
+			"plannedRevision":9,"includeLeased":true,"dryRun":true},
+		"without":["orders-1"],"withoutForeign":["f1"],"allowUncheckedForeign":true}`)
+	wantFingerprint[v1alpha1.TalosOperationSpec](t, "5bfe8627c96cafb4", `
+		{"kind":"etcd-restore","clusterRef":{"name":"factory"},
+		"etcdRestore":{"backupRef":{"name":"hourly"},"snapshot":"a","target":`+target+`,"confirm":"factory","reason":"drill",
+			"withoutUndo":true,"allowUnconditionalStore":true,"allowUnsignedSnapshot":true,"allowApplicationDataLoss":true,
+			"writeStopDeadlineSeconds":60}}`)
+}
+
+func wantFingerprint[Spec v1alpha1.EtcdOperationSpec | v1alpha1.TalosOperationSpec](t *testing.T, recorded, manifest string) {
+	t.Helper()
+	var spec Spec
+	if err := json.Unmarshal([]byte(manifest), &spec); err != nil {
+		t.Fatal(err)
+	}
+	if !guard.HasCompleted([]string{recorded}, "again", spec) {
+		t.Errorf("a completed %T would run again: its fingerprints are %v, and lack %s", spec, guard.Fingerprints("again", spec), recorded)
 	}
 }
 
