@@ -1,7 +1,7 @@
 package v1alpha1
 
-// RestoreKeysMarker is the only entry of spec.without in a restore-keys operation. Managers that do not
-// know that kind take it for a quorum recovery, but they refuse to exclude a member that does not exist.
+// RestoreKeysMarker is the only entry that spec.without may have in a restore-keys operation. It is optional. The managers of 0.2
+// and 0.3 would take that kind for a quorum recovery, but they refuse to exclude a member that does not exist.
 const RestoreKeysMarker = "restore-keys needs a newer Quorate"
 
 // KeysRestore selects keys that are written back into the running cluster.

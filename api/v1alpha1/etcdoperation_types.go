@@ -78,8 +78,7 @@ type EtcdOperationSpec struct {
 	// member is unreachable, its pod is force-deleted and its PVC is deleted, so
 	// make sure that its node is powered off. Its PersistentVolume is retained
 	// for a week. For kind restore-keys, the only
-	// entry must be "restore-keys needs a newer Quorate", which makes an older
-	// manager refuse the operation.
+	// allowed entry is "restore-keys needs a newer Quorate", which is ignored.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=9

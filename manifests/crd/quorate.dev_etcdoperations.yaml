@@ -332,8 +332,7 @@ spec:
                   member is unreachable, its pod is force-deleted and its PVC is deleted, so
                   make sure that its node is powered off. Its PersistentVolume is retained
                   for a week. For kind restore-keys, the only
-                  entry must be "restore-keys needs a newer Quorate", which makes an older
-                  manager refuse the operation.
+                  allowed entry is "restore-keys needs a newer Quorate", which is ignored.
                 items:
                   maxLength: 63
                   type: string
@@ -376,13 +375,12 @@ spec:
               reason: FieldValueInvalid
               rule: (self.kind == 'restore') == has(self.restore)
             - fieldPath: .without
-              message: 'This operation is refused: a manager that does not know kind
-                restore-keys would run it as a quorum recovery. Set spec.without to
-                ["restore-keys needs a newer Quorate"], which makes such a manager
-                refuse it. (restore-keys-marker)'
+              message: 'This operation is refused: kind restore-keys writes to the
+                running cluster, and cannot exclude a member. Remove spec.without.
+                (restore-keys-marker)'
               reason: FieldValueInvalid
-              rule: self.kind != 'restore-keys' || self.?without.orValue([]) == ['restore-keys
-                needs a newer Quorate']
+              rule: self.kind != 'restore-keys' || self.?without.orValue([]) in [[],
+                ['restore-keys needs a newer Quorate']]
             - fieldPath: .restoreKeys
               message: 'This operation is refused: spec.restoreKeys is required for
                 kind restore-keys and not allowed for other kinds. Add or remove spec.restoreKeys

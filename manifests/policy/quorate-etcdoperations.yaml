@@ -65,11 +65,10 @@ spec:
     reason: Invalid
   - expression: |-
       variables.spec == null || (
-      variables.spec.kind != 'restore-keys' || variables.spec.?without.orValue([]) == ['restore-keys needs a newer Quorate']
+      variables.spec.kind != 'restore-keys' || variables.spec.?without.orValue([]) in [[], ['restore-keys needs a newer Quorate']]
       ) ? true : variables.spec == variables.oldSpec
-    message: 'This operation is refused: a manager that does not know kind restore-keys
-      would run it as a quorum recovery. Set spec.without to ["restore-keys needs
-      a newer Quorate"], which makes such a manager refuse it. (restore-keys-marker)'
+    message: 'This operation is refused: kind restore-keys writes to the running cluster,
+      and cannot exclude a member. Remove spec.without. (restore-keys-marker)'
     reason: Invalid
   - expression: |-
       variables.spec == null || (

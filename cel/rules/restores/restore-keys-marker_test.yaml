@@ -12,13 +12,13 @@ defaults:
   allow: [{verb: override, resource: etcds, name: orders}]
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-
-    This operation is refused: a manager that does not know kind restore-keys would run it as a quorum recovery. Set spec.without to ["restore-keys needs a newer Quorate"], which makes such a manager refuse it. (restore-keys-marker)
+    This operation is refused: kind restore-keys writes to the running cluster, and cannot exclude a member. Remove spec.without. (restore-keys-marker)
 cases:
 - name: with the marker
   expect: allow
 - name: without it
   patch: {spec: {without: null}}
-  expect: deny
+  expect: allow
 - name: a member instead
   patch: {spec: {without: [orders-1]}}
   expect: deny
@@ -26,5 +26,5 @@ cases:
   patch: {spec: {without: [restore-keys needs a newer Quorate, orders-1]}}
   expect: deny
 - name: a recovery
-  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: null}}
+  patch: {spec: {kind: recover-quorum, restoreKeys: null, without: [orders-1]}}
   expect: allow

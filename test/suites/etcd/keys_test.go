@@ -73,7 +73,7 @@ func (k keyspace) order(revision int64, spec v1alpha1.KeysRestore) *v1alpha1.Etc
 	spec.Prefix, spec.Target = ordersPrefix, &v1alpha1.RestoreTarget{Revision: revision}
 	op := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Namespace: k.ns, Name: "undelete"}, Spec: v1alpha1.EtcdOperationSpec{
 		Kind: v1alpha1.OperationRestoreKeys, EtcdRef: v1alpha1.LocalRef{Name: k.name}, Confirm: k.name, ClusterID: k.get().Status.ClusterID,
-		Without: []string{v1alpha1.RestoreKeysMarker}, RestoreKeys: &spec,
+		RestoreKeys: &spec,
 	}}
 	must(k.t, admin.Create(k.t.Context(), op))
 	return op
