@@ -59,6 +59,9 @@ type nodes struct {
 	up    map[string]bool
 	shut  map[string]bool // those whose etcd nobody gets to
 	mute  map[string]bool // those that do not answer any more
+	// names and peerURLs are those of each address.
+	names    map[string]string
+	peerURLs map[string][]string
 	// disks have the members' files. A node without any reports no data to a copy, but is wiped like the others.
 	disks map[string]map[string][]byte
 	// uploaded is the last snapshot, and onCall is called before each call that reads a disk or changes a node.
@@ -76,8 +79,9 @@ type nodes struct {
 func newNodes(addresses ...string) *nodes {
 	n := &nodes{boots: map[string]int{}, data: map[string]bool{}, up: map[string]bool{}, mute: map[string]bool{}, shut: map[string]bool{}}
 	n.disks, n.onCall = map[string]map[string][]byte{}, func(string) error { return nil }
+	n.names, n.peerURLs = map[string]string{}, map[string][]string{}
 	for _, a := range addresses {
-		n.data[a] = true
+		n.data[a], n.names[a], n.peerURLs[a] = true, "node-"+a, []string{"https://" + a + ":2380"}
 	}
 	return n
 }
@@ -95,7 +99,7 @@ func (n *nodes) Probe(_ context.Context, address string) (restore.Probe, error) 
 	}
 	members := n.members()
 	for _, m := range members {
-		if m.Name == "node-"+address {
+		if m.Name == n.names[address] {
 			p := restore.Probe{ClusterID: 9, MemberID: m.ID, Revision: n.old, Members: members}
 			if n.recovered {
 				p.Revision = n.revision()
@@ -111,9 +115,9 @@ func (n *nodes) RemoveUnstarted(context.Context, string, uint64) error {
 }
 
 func (n *nodes) members() (out []guard.Member) {
-	for _, a := range []string{"192.0.2.11", "192.0.2.12", "192.0.2.13"} {
+	for _, a := range slices.Sorted(maps.Keys(n.names)) {
 		if n.up[a] {
-			out = append(out, guard.Member{ID: uint64(len(out) + 1), Name: "node-" + a, PeerURLs: []string{"https://" + a + ":2380"}, Started: true, Healthy: true})
+			out = append(out, guard.Member{ID: uint64(len(out) + 1), Name: n.names[a], PeerURLs: n.peerURLs[a], Started: true, Healthy: true})
 		}
 	}
 	return out

@@ -1,4 +1,3 @@
-// Package released tests that the data of earlier releases still opens, and what those releases do with today's data.
 package released
 
 import (
