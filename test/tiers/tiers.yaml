@@ -69,13 +69,8 @@ packages:
       TestShortOutages: 13
       TestSweep: 9
       TestTwoBackupsShareAPrefix: 9
-      TestUpgradeFromFifthRelease: 12
       TestUpgradeFromFirstRelease: 18
-      TestUpgradeFromFourthRelease: 20
       TestUpgradeFromLatestRelease: 12
-      TestUpgradeFromSecondRelease: 18
-      TestUpgradeFromSixthRelease: 12
-      TestUpgradeFromThirdRelease: 18
       TestUpkeepOfSpace: 6
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
@@ -225,7 +220,7 @@ packages:
     default: long
     ci: [TestCommandGoesOn, TestEndpointNodeCannotBeDeleted, TestRestoreRefusesADeadEndpoint]
     minutes: 18
-    alone: {TestCrashMatrixOfQuorumRecoveries: 14, TestReleasedManagerFinishesARecovery: 8}
+    alone: {TestCrashMatrixOfQuorumRecoveries: 14}
 
   - path: test/suites/agent
     default: long
@@ -249,11 +244,7 @@ packages:
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
   - {path: test/suites/etcdclient, default: long, ci: [TestConnectionMistakesOfTheCommand, TestConnectionMistakesInAStatus], minutes: 1}
-  - path: test/suites/released
-    default: ci
-    long: [TestReleaseDoesNoHarmInAMixedPrefix, TestReleasedManagerRefusesATarget]
-    minutes: 6
-    alone: {TestReleaseSharesAPrefixWithLineages: 5}
+  - {path: test/suites/released, default: ci, long: [TestManagerTakesOverTheEtcdsOfReleases], minutes: 6}
   - {path: test/suites/gitops, default: ci}
   - {path: test/cmd/up, default: ci}
 

@@ -39,7 +39,7 @@ type backupPage struct {
 }
 
 // followBackupPage creates the ExternalEtcdBackup, after replacing pairs of old and new text in its manifest.
-func followBackupPage(t *testing.T, changes ...string) backupPage {
+func followBackupPage(t *testing.T) backupPage {
 	backup, err := manual.Read(shared.Root(), "docs/backup/control-plane.md")
 	must(t, err)
 	restore, err := manual.Read(shared.Root(), "docs/restore/control-plane.md")
@@ -56,7 +56,7 @@ func followBackupPage(t *testing.T, changes ...string) backupPage {
 		kubectlLater(t, "-n", "kube-system", "delete", "--ignore-not-found", "externaletcdbackup/control-plane", "secret/backup", "secret/etcd-client")
 	})
 	p.run(backup, "create-the-backup")
-	resource, err := backup.Example("create-the-backup", "yaml", changes...)
+	resource, err := backup.Example("create-the-backup", "yaml")
 	must(t, err)
 	kubectlInput(t, p.local.Replace(resource), "apply", "-f", "-")
 	p.run(backup, "check-the-backup")

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -47,33 +46,13 @@ func checkout(t *testing.T, released string) string {
 	return dir
 }
 
+// The suite released opens what the releases between these two have stored.
 const (
 	firstRelease  = "8b7e0f1"
-	secondRelease = "77a6fe7"
-	thirdRelease  = "f10d3147"
-	fourthRelease = "d3ab8736"
-	fifthRelease  = "7e6178c2"
-	sixthRelease  = "190346d4"
 	latestRelease = "f23834e8"
 )
 
-// isAtLeast reports whether a release is the one that introduced a feature, or a later one.
-func isAtLeast(released, introduced string) bool {
-	order := []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, latestRelease}
-	return slices.Index(order, released) >= slices.Index(order, introduced)
-}
-
 func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, latestRelease) }
-
-func TestUpgradeFromSixthRelease(t *testing.T) { upgradeFrom(t, sixthRelease) }
-
-func TestUpgradeFromFifthRelease(t *testing.T) { upgradeFrom(t, fifthRelease) }
-
-func TestUpgradeFromFourthRelease(t *testing.T) { upgradeFrom(t, fourthRelease) }
-
-func TestUpgradeFromThirdRelease(t *testing.T) { upgradeFrom(t, thirdRelease) }
-
-func TestUpgradeFromSecondRelease(t *testing.T) { upgradeFrom(t, secondRelease) }
 
 func TestUpgradeFromFirstRelease(t *testing.T) { upgradeFrom(t, firstRelease) }
 
@@ -90,7 +69,7 @@ func upgradeFrom(t *testing.T, released string) {
 		Replace(kubectl(t, "kustomize", filepath.Join(source, "manifests", "default")))
 	kubectlInput(t, manifests, "apply", "-f", "-")
 	must(t, shared.WaitManager(within(t, limit)))
-	must(t, shared.WaitProtection(within(t, limit))) // The first two releases have no such webhooks to wait for.
+	must(t, shared.WaitProtection(within(t, limit))) // The first release has no such webhooks to wait for.
 
 	ns := "upgraded-from-" + released
 	newNamespace(t, ns, nil)
@@ -100,17 +79,12 @@ func upgradeFrom(t *testing.T, released string) {
 	e.Reload = asItIs{e}
 	w := written(t, e)
 	goesOn(t, w, 100)
-	stillSecured := func() {}
-	if isAtLeast(released, thirdRelease) { // Earlier releases write no Secrets.
+	stillSecured, awaitRestore, stillRecorded := func() {}, func() {}, func() {}
+	if released != firstRelease { // That release writes no Secrets, and backs up no Etcd.
 		stillSecured = startSecured(t)
-	}
-	awaitRestore, stillRecorded := func() {}, func() {}
-	if isAtLeast(released, fourthRelease) { // Earlier releases have no continuous backup.
 		restored := ordersIn(t, "restored-from-"+released)
 		snapshot := backUpContinuously(t, restored)
-		if isAtLeast(released, fifthRelease) { // Earlier releases have no ExternalEtcdBackup.
-			stillRecorded = recordControlPlane(t, released)
-		}
+		stillRecorded = recordControlPlane(t)
 		awaitRestore = interruptRestore(t, restored, snapshot)
 	}
 
@@ -171,12 +145,8 @@ func closeOpenEtcd(t *testing.T, e realnode.Etcd, w *realnode.Writer) {
 
 // recordControlPlane creates an ExternalEtcdBackup. It returns what checks that the next manager continues
 // the same history, and that a change from before the upgrade can still be read.
-func recordControlPlane(t *testing.T, released string) (check func()) {
-	var changes []string
-	if released == fifthRelease { // Its CRD lacks the field, so kubectl would refuse the manifest.
-		changes = []string{"  compression: zstd\n", ""}
-	}
-	page := followBackupPage(t, changes...)
+func recordControlPlane(t *testing.T) (check func()) {
+	page := followBackupPage(t)
 	kubectl(t, "create", "configmap", "before-upgrade")
 	before := page.recordedTime()
 	kubectl(t, "delete", "configmap", "before-upgrade")
@@ -236,7 +206,7 @@ func startSecured(t *testing.T) (check func()) {
 }
 
 // probeSafeRequests repeats dry runs of requests that are always safe, until stop is called. Scaling the
-// Etcd needs a webhook at every moment. The webhook of the first two releases would refuse the others, since it
+// Etcd needs a webhook at every moment. The webhook of the first release would refuse the others, since it
 // does not know their resources.
 func probeSafeRequests(t *testing.T, e realnode.Etcd) (stop func()) {
 	kubectlInput(t, `apiVersion: v1

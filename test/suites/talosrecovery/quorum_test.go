@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/faketalos"
-	"github.com/quorate/quorate/test/harness/product"
 	"github.com/quorate/quorate/test/harness/restoreworld"
 	"github.com/quorate/quorate/test/harness/s3"
 )
@@ -221,48 +219,6 @@ func TestRestoreAFile(t *testing.T) {
 	s.types(t, yes, s.offline("", "--file", "db")...).ends(0, "is a member's database", recoveredText)
 	s.finishedByManager(t)
 	s.untouched(t)
-}
-
-// latestRelease is the newest manager that a recovered cluster may run.
-const latestRelease = "190346d4"
-
-// TestReleasedManagerFinishesARecovery also resumes a restore that the released CLI has begun.
-func TestReleasedManagerFinishesARecovery(t *testing.T) {
-	root, err := product.Root(within(t))
-	must(t, err)
-	if exec.CommandContext(t.Context(), "git", "cat-file", "-e", latestRelease+"^{commit}").Run() != nil {
-		t.Skipf("NOT TESTED: this clone does not have %s; git fetch --unshallow brings it", latestRelease)
-	}
-	source := filepath.Join(root, "bin", "_released-"+latestRelease)
-	must(t, os.MkdirAll(source, 0o755))
-	for _, words := range [][]string{
-		{"git", "-C", root, "archive", "--output", filepath.Join(source, "source.tar"), latestRelease},
-		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
-	} {
-		if out, err := exec.CommandContext(within(t), words[0], words[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%q: %v: %s", words, err, out)
-		}
-	}
-	released := &shape{"the manager of " + latestRelease, apart.options}
-	released.options.Binary, err = product.Build(t.Context(), source, "quorate")
-	must(t, err)
-	current, err := product.Build(t.Context(), root, "quorate")
-	must(t, err)
-	s := on(t, released)
-
-	s.cli = current
-	s.loseQuorum(t, "cp-2")
-	s.types(t, yes, s.offline("", "--recover-quorum")...).ends(0, recoveredText)
-	s.finishedByManager(t)
-	s.untouched(t)
-
-	s.cli = released.options.Binary
-	command := s.offline("", "--snapshot", s.loseQuorum(t, "cp-3"))
-	s.killAt(t, "cp-1", "EtcdRecover", false, command)
-	s.cli = current
-	s.types(t, yes, command...).ends(0, "A restore is in progress", recoveredText)
-	s.finishedByManager(t)
-	s.rewound(t)
 }
 
 // killAt runs a command, and kills it when a node gets a call, or after the node has carried the call out.

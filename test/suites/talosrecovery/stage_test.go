@@ -1,7 +1,6 @@
 package talosrecovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,8 +41,6 @@ type stage struct {
 	dir        string
 	objects    *s3.Server
 	kubeconfig string
-	// cli is the program that a person runs, if it is not the manager's.
-	cli string
 }
 
 // current is the one world that runs.
@@ -83,7 +80,7 @@ func begin(ctx context.Context, of *shape) (s *stage, err error) {
 		return nil, err
 	}
 	options := of.options
-	options.Binary = cmp.Or(options.Binary, os.Getenv(managerVariable))
+	options.Binary = os.Getenv(managerVariable)
 	if s.World, err = restoreworld.Start(ctx, options); err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package talosrecovery
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"os"
 	"os/exec"
@@ -43,7 +42,7 @@ func (o *output) String() string {
 // types starts quorate with these words. answers are typed when it asks.
 func (s *stage) types(t *testing.T, answers string, words ...string) *typed {
 	t.Helper()
-	c := &typed{t: t, cmd: exec.CommandContext(within(t), cmp.Or(s.cli, s.Binary()), words...), done: make(chan struct{})}
+	c := &typed{t: t, cmd: exec.CommandContext(within(t), s.Binary(), words...), done: make(chan struct{})}
 	c.cmd.Dir, c.cmd.Stdin, c.cmd.Stdout, c.cmd.Stderr = s.dir, strings.NewReader(answers), &c.said, &c.said
 	c.cmd.Env = []string{
 		"KUBECONFIG=" + s.kubeconfig, "HOME=" + s.dir, "PATH=" + os.Getenv("PATH"), "TMPDIR=" + t.TempDir(),
