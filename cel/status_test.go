@@ -94,19 +94,26 @@ func refusesChangeOf(t *testing.T, r *cel.Rule, part statusPart) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parsed, issues := env.Parse(r.Expression)
-	if issues.Err() != nil {
-		t.Fatal(issues.Err())
+	variables := map[string]any{}
+	evaluate := func(expression string) any {
+		parsed, issues := env.Parse(expression)
+		if issues.Err() != nil {
+			t.Fatal(issues.Err())
+		}
+		program, err := env.Program(parsed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		value, _, err := program.Eval(map[string]any{expr.Self: object("True"), expr.OldSelf: object("False"), expr.Variables: variables})
+		if err != nil {
+			t.Fatalf("%s: %v", r.ID, err)
+		}
+		return value
 	}
-	program, err := env.Program(parsed)
-	if err != nil {
-		t.Fatal(err)
+	for _, v := range r.DecidingVariables() {
+		variables[v.Name] = evaluate(v.Expression)
 	}
-	isAllowed, _, err := program.Eval(map[string]any{expr.Self: object("True"), expr.OldSelf: object("False")})
-	if err != nil {
-		t.Fatalf("%s: %v", r.ID, err)
-	}
-	return isAllowed == types.False
+	return evaluate(r.Expression) == types.False
 }
 
 // statusReadBy returns the parts of statuses on which a rule's verdict can depend.

@@ -5,14 +5,19 @@ variables:
   expression: |
     oldSelf.?status.?peerTLS.hasValue() ? oldSelf.status.peerTLS in ['Switching', 'Enabled']
     : !oldSelf.?status.?clusterID.hasValue() && !self.spec.?etcd.?insecure.orValue(false)
-# What the new spec leads to, followed by the same for the old spec. At creation, the two are equal.
+# The new spec.etcd, followed by the old one. At creation, the two are equal. The lists below have the same order.
+- name: specs
+  expression: |
+    [self.spec.?etcd.orValue({}), oldSelf == null ? self.spec.?etcd.orValue({}) : oldSelf.spec.?etcd.orValue({})]
+- name: hasPeerTLS
+  expression: |
+    variables.specs.map(c, has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.hasDefaultTLS))
 - name: protocols
   expression: |
-    [self.spec.?etcd.orValue({}), oldSelf == null ? self.spec.?etcd.orValue({}) : oldSelf.spec.?etcd.orValue({})].map(c, {
+    variables.specs.map(c, {
       'issuesClientTLS':
         has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.hasDefaultTLS,
       'hasOwnClientTLS': has(c.clientTLS),
-      'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.hasDefaultTLS),
       'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
       'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
     })

@@ -107,7 +107,7 @@ func TestTreeReadsEveryRule(t *testing.T) {
 		}
 		mustParse(t, rule.ID, instrument(tree, conditions(tree)))
 		for _, leaf := range conditions(tree) {
-			mustParse(t, rule.ID, tree.text(leaf))
+			mustParse(t, rule.ID, tree.raw(leaf))
 		}
 		for _, c := range changes(tree) {
 			mustParse(t, rule.ID, c.expression)

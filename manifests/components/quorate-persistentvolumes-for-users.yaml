@@ -30,21 +30,31 @@ spec:
       - persistentvolumes
       scope: '*'
   validations:
-  - expression: |-
-      object.spec.?claimRef.?uid == oldObject.spec.?claimRef.?uid
-      && object.spec.?claimRef.?name == oldObject.spec.?claimRef.?name
-      && object.spec.?claimRef.?namespace == oldObject.spec.?claimRef.?namespace
-      && [?oldObject.metadata.?labels[?'quorate.dev/member-of']].all(etcd, etcd in [?object.metadata.?labels[?'quorate.dev/member-of']])
-      && (!('kubernetes.io/pv-protection' in oldObject.metadata.?finalizers.orValue([]))
-        || 'kubernetes.io/pv-protection' in object.metadata.?finalizers.orValue([]))
-      && object.metadata.?ownerReferences.orValue([]).all(owner,
-        oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid))
+  - expression: variables.volume_kept__keepsClaim && variables.volume_kept__keepsLabel
+      && variables.volume_kept__keepsFinalizer && variables.volume_kept__addsNoOwner
     message: 'Changing the claimRef or the label quorate.dev/member-of of this PersistentVolume,
       removing the finalizer kubernetes.io/pv-protection, or adding an owner is refused:
       an etcd member could lose its data. To replace the volume, delete its PVC. If
       no Etcd uses it any more, annotate it with quorate.dev/skip-protection=true.
       (volume-kept)'
     reason: Forbidden
+  variables:
+  - expression: |-
+      object.spec.?claimRef.?uid == oldObject.spec.?claimRef.?uid
+      && object.spec.?claimRef.?name == oldObject.spec.?claimRef.?name
+      && object.spec.?claimRef.?namespace == oldObject.spec.?claimRef.?namespace
+    name: volume_kept__keepsClaim
+  - expression: '[?oldObject.metadata.?labels[?''quorate.dev/member-of'']].all(etcd,
+      etcd in [?object.metadata.?labels[?''quorate.dev/member-of'']])'
+    name: volume_kept__keepsLabel
+  - expression: |-
+      !('kubernetes.io/pv-protection' in oldObject.metadata.?finalizers.orValue([]))
+      || 'kubernetes.io/pv-protection' in object.metadata.?finalizers.orValue([])
+    name: volume_kept__keepsFinalizer
+  - expression: |-
+      object.metadata.?ownerReferences.orValue([]).all(owner,
+        oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid))
+    name: volume_kept__addsNoOwner
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

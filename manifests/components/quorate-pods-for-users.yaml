@@ -43,13 +43,7 @@ spec:
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != 'resize' || (
-      (object.spec.containers + object.spec.?initContainers.orValue([])).all(after,
-        [?after.?resources.?limits.?memory].all(limit,
-          (oldObject.spec.containers + oldObject.spec.?initContainers.orValue([])).exists(before,
-            before.name == after.name
-            && [?before.?resources.?limits.?memory].exists(earlier, !quantity(limit).isLessThan(quantity(earlier))))))
-      && [?object.spec.?resources.?limits.?memory].all(limit,
-        [?oldObject.spec.?resources.?limits.?memory].exists(earlier, !quantity(limit).isLessThan(quantity(earlier))))
+      variables.memory_limit_kept__keepsContainerLimits && variables.memory_limit_kept__keepsPodLimit
       )
     message: 'Lowering or adding a memory limit of an etcd member''s pod is refused:
       the member could be killed without a quorum check. Set spec.pod.resources of
@@ -65,6 +59,21 @@ spec:
       is refused: the member would stop without a quorum check. Set spec.etcd.version
       or spec.etcd.image of the Etcd instead. (pod-keeps-running)'
     reason: Forbidden
+  variables:
+  - expression: object.spec.containers + object.spec.?initContainers.orValue([])
+    name: memory_limit_kept__containers
+  - expression: oldObject.spec.containers + oldObject.spec.?initContainers.orValue([])
+    name: memory_limit_kept__oldContainers
+  - expression: |-
+      variables.memory_limit_kept__containers.all(after, [?after.?resources.?limits.?memory].all(limit,
+        variables.memory_limit_kept__oldContainers.exists(before,
+          before.name == after.name
+          && [?before.?resources.?limits.?memory].exists(earlier, !quantity(limit).isLessThan(quantity(earlier))))))
+    name: memory_limit_kept__keepsContainerLimits
+  - expression: |-
+      [?object.spec.?resources.?limits.?memory].all(limit,
+        [?oldObject.spec.?resources.?limits.?memory].exists(earlier, !quantity(limit).isLessThan(quantity(earlier))))
+    name: memory_limit_kept__keepsPodLimit
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

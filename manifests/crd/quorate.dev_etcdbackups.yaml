@@ -354,14 +354,18 @@ spec:
               reason: FieldValueInvalid
               rule: |-
                 !has(self.lifecycleExpirationDays) ||
+                // The daily, weekly and monthly snapshots must not expire.
                 (!has(self.keep) ||
                   (!has(self.keep.daily) || self.keep.daily <= self.lifecycleExpirationDays) &&
                   (!has(self.keep.weekly) || 7 * self.keep.weekly <= self.lifecycleExpirationDays) &&
                   (!has(self.keep.monthly) || 30 * self.keep.monthly <= self.lifecycleExpirationDays)) &&
+                // The schedule has at least this many hours between two snapshots.
                 [self.schedule.matches('^(@weekly|[0-9]+ +[0-9]+ +[*] +[*] +[0-9A-Za-z]+$)') ? 168 :
                   self.schedule.matches('^(@daily|[0-9]+ +[0-9]+ )') ? 24 :
                   self.schedule.matches('^(@hourly|[0-9]+ )') ? 1 : 0].map(hours,
+                  // The retained snapshots must not expire,
                   self.retention * hours <= 24 * self.lifecycleExpirationDays &&
+                  // nor the window with the snapshot before its start.
                   (!has(self.continuous) || duration(self.continuous.window).getSeconds() + 3600 * hours <= 86400 * self.lifecycleExpirationDays))[0]
           status:
             default:

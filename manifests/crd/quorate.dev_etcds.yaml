@@ -3157,22 +3157,28 @@ spec:
             is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
             is True, then try again. (bootstrap-frozen-until-joined)
           messageExpression: |-
+            // Name the first member that is new or changed.
             self.spec.etcd.bootstrapWithExistingCluster.members.exists(m,
               !oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))
             ? 'Adding or changing bootstrap member %s is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then try again. (bootstrap-frozen-until-joined)'.format([
               self.spec.etcd.bootstrapWithExistingCluster.members.filter(m,
                 !oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))[0].name])
+            // Otherwise the endpoints were replaced.
             : 'Replacing all client endpoints is refused while this Etcd is still joining: %s could belong to a different cluster. Keep one of the current endpoints, such as %s, or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'.format([
               self.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0],
               oldSelf.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0]])
           reason: FieldValueForbidden
           rule: |-
+            // Refuse if both specs name an existing cluster,
             !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
               && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+              // and the Etcd is still joining,
               && has(oldSelf.status) && has(oldSelf.status.conditions)
               && oldSelf.status.conditions.exists(c, c.type == 'BootstrappedWithExistingCluster' && c.status != 'True')
+              // and a member is new or changed,
               && (self.spec.etcd.bootstrapWithExistingCluster.members.exists(m,
                   !oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))
+                // or no client endpoint is kept.
                 || !oldSelf.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(o,
                   self.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(e, e == o))))
         - fieldPath: .spec.etcd
@@ -3187,13 +3193,17 @@ spec:
                   && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o.name == j.name)))[0].name])
           reason: FieldValueForbidden
           rule: |-
+            // Refuse if the new spec names an existing cluster,
             !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+              // and bootstrap members are being removed,
               && has(oldSelf.status) && has(oldSelf.status.conditions)
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                 && c.status == 'True' && c.reason == 'BootstrapMembersRemoval')
+              // and a member that the status still records is in the new list,
               && has(oldSelf.status.bootstrapWithExistingClusterMembers)
               && oldSelf.status.bootstrapWithExistingClusterMembers.exists(j,
                 self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
+                // but not in the old list.
                 && !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
                   && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o.name == j.name))))
         - fieldPath: .spec.etcd
@@ -3202,18 +3212,23 @@ spec:
             again. (bootstrap-removal-blocked)
           messageExpression: |-
             'Removing bootstrap member %s is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then remove it again%s. (bootstrap-removal-blocked)'.format([
+              // The first missing name, and the operation.
               oldSelf.spec.etcd.bootstrapWithExistingCluster.members.filter(o,
                 !self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))[0].name,
               oldSelf.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
+              // A scale-out from 0 is the join.
               has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
               ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
           reason: FieldValueForbidden
           rule: |-
+            // Refuse if both specs name an existing cluster,
             !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
               && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+              // and the Etcd is scaling,
               && has(oldSelf.status) && has(oldSelf.status.conditions)
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                 && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut'])
+              // and a name is missing from the new list.
               && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o,
                 !self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name)))
         - fieldPath: .spec.etcd
@@ -3331,10 +3346,13 @@ spec:
               : '. If the scale-out is Stalled, you can cancel it by scaling back to exactly %d'.format([oldSelf.status.scaleOperation.from])])
           reason: FieldValueForbidden
           rule: |-
+            // Refuse fewer replicas, other than 0,
             !(self.spec.replicas > 0 && self.spec.replicas < oldSelf.spec.replicas
+              // while members join or bootstrap members are being removed,
               && has(oldSelf.status) && has(oldSelf.status.conditions)
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                 && c.status == 'True' && c.reason in ['ScalingOut', 'BootstrapMembersRemoval'])
+              // unless that cancels a stalled scale-out.
               && !(has(oldSelf.status.scaleOperation)
                 && oldSelf.status.scaleOperation.type == 'ScalingOut'
                 && (oldSelf.status.scaleOperation.from == 0 || oldSelf.status.scaleOperation.from == self.spec.replicas)
@@ -3358,17 +3376,20 @@ spec:
             to lose quorum. Finish or cancel the migration, wait until condition ClusterShared
             is gone, then scale to 0. (shared-not-to-zero)'
           messageExpression: |-
+            // Without bootstrap members, the others have joined this Etcd.
             !(has(oldSelf.status.bootstrapWithExistingClusterMembers) && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0)
             ? 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
             : 'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
               oldSelf.spec.replicas,
               oldSelf.status.bootstrapWithExistingClusterMembers.size(), oldSelf.status.bootstrapWithExistingClusterMembers[0].name,
+              // The next step depends on whether the field is still set, and whether the Etcd is scaling.
               !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))
               ? 'bootstrapWithExistingCluster is already unset: wait until the bootstrap members are removed and condition ScaleOperationInProgress is False'
               : has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                   && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut'])
               ? 'Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again'
               : 'Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False',
+              // A scale-out from 0 is the join.
               has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
               ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
           reason: FieldValueForbidden
@@ -3382,11 +3403,14 @@ spec:
             wait until condition Ready is True, then remove them again. (sources-stay-while-asleep)'
           reason: FieldValueForbidden
           rule: |-
+            // Refuse if the Etcd is hibernated,
             !(oldSelf.spec.replicas == 0
+              // and a member that the status records is in the old list,
               && has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
               && has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
               && oldSelf.status.bootstrapWithExistingClusterMembers.exists(j,
                 oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
+                // but not in the new list.
                 && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
                   && self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
         - fieldPath: .spec.storage.size
@@ -3403,16 +3427,21 @@ spec:
             must run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before
             3.7. Upgrade to that patch version first. (version-below-floor)'
           messageExpression: |-
+            // Take the version from the field or from the tag.
             [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
               .map(asked, 'Upgrading to etcd %s is refused: a member runs %s, and upgrading from that version is not safe. Upgrade to %s first, and continue once condition Ready is True. (version-below-floor)'.format(
+                // Name the first member that is too old.
                 asked.startsWith('3.6')
                 ? [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']
                 : [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]6[.]([0-9]|10)$'))[0].version, '3.6.11 or a later 3.6']))[0]
           reason: FieldValueForbidden
           rule: |-
+            // Allow it if no member is known,
             !has(oldSelf.status) || !has(oldSelf.status.members)
+            // or the version, or else the image, stays the same,
             || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
+              // or no member is too old for the requested minor version.
               || !oldSelf.status.members.exists(m, has(m.version)
                 && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
                   || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
@@ -3438,18 +3467,23 @@ spec:
           messageExpression: |-
             'Version %s is refused: spec.etcd.image takes precedence and contains etcd %s. Set spec.etcd.version to %s, or remove it. To run a different version, change the image. (version-matches-image)'.format([
               self.spec.etcd.version,
+              // The version in the image, as a member or the tag reports it.
               self.spec.etcd.image in [?oldSelf.spec.?etcd.?image] ? oldSelf.status.members.filter(m, has(m.version))[0].version
               : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*'),
+              // The same again.
               self.spec.etcd.image in [?oldSelf.spec.?etcd.?image] ? oldSelf.status.members.filter(m, has(m.version))[0].version
               : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*')])
           reason: FieldValueInvalid
           rule: |-
+            // Only a spec with both fields is judged.
             !has(self.spec.etcd) || !has(self.spec.etcd.version) || !has(self.spec.etcd.image)
+            // If the image stays, the version must stay too, or be that of a member, if any reports one.
             || (self.spec.etcd.image in [?oldSelf.spec.?etcd.?image]
               ? self.spec.etcd.version in [?oldSelf.spec.?etcd.?version]
                 || !has(oldSelf.status) || !has(oldSelf.status.members)
                 || !oldSelf.status.members.exists(m, has(m.version))
                 || oldSelf.status.members.exists(m, self.spec.etcd.version.find('3.*') in [?m.?version])
+              // A new image must have this version in its tag, or none.
               : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', self.spec.etcd.version.find('3.*')])
         - fieldPath: .spec.etcd
           message: 'Skipping a minor version of etcd is refused: etcd can be upgraded
@@ -3457,8 +3491,10 @@ spec:
             just above status.clusterVersion. (version-skips-a-minor)'
           messageExpression: |-
             'Upgrading from etcd %s to %s is refused: etcd can be upgraded by only one minor version at a time. Upgrade to %s first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'.format([
+              // The current minor version, and the requested version.
               oldSelf.status.clusterVersion.find('^3[.][0-9]+'),
               [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+              // The next step, which version-below-floor must allow too.
               has(oldSelf.status.members) && oldSelf.status.members.exists(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')) ? '3.5.26 or a later 3.5'
               : oldSelf.status.clusterVersion.startsWith('3.5.') ? '3.6.11 or a later 3.6'
               : '3.%d.0 or later'.format([int(oldSelf.status.clusterVersion.split('.')[1]) + 1])])

@@ -61,12 +61,16 @@ spec:
     reason: Invalid
   - expression: |-
       oldObject == null || (
+      // Refuse if both specs name an existing cluster,
       !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
         && has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
+        // and the Etcd is still joining,
         && has(oldObject.status) && has(oldObject.status.conditions)
         && oldObject.status.conditions.exists(c, c.type == 'BootstrappedWithExistingCluster' && c.status != 'True')
+        // and a member is new or changed,
         && (object.spec.etcd.bootstrapWithExistingCluster.members.exists(m,
             !oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))
+          // or no client endpoint is kept.
           || !oldObject.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(o,
             object.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(e, e == o))))
       )
@@ -74,11 +78,13 @@ spec:
       is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
       is True, then try again. (bootstrap-frozen-until-joined)
     messageExpression: |-
+      // Name the first member that is new or changed.
       object.spec.etcd.bootstrapWithExistingCluster.members.exists(m,
         !oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))
       ? 'Adding or changing bootstrap member %s is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then try again. (bootstrap-frozen-until-joined)'.format([
         object.spec.etcd.bootstrapWithExistingCluster.members.filter(m,
           !oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))[0].name])
+      // Otherwise the endpoints were replaced.
       : 'Replacing all client endpoints is refused while this Etcd is still joining: %s could belong to a different cluster. Keep one of the current endpoints, such as %s, or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'.format([
         object.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0],
         oldObject.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0]])
@@ -93,13 +99,17 @@ spec:
     reason: Invalid
   - expression: |-
       oldObject == null || (
+      // Refuse if the new spec names an existing cluster,
       !(has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
+        // and bootstrap members are being removed,
         && has(oldObject.status) && has(oldObject.status.conditions)
         && oldObject.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
           && c.status == 'True' && c.reason == 'BootstrapMembersRemoval')
+        // and a member that the status still records is in the new list,
         && has(oldObject.status.bootstrapWithExistingClusterMembers)
         && oldObject.status.bootstrapWithExistingClusterMembers.exists(j,
           object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
+          // but not in the old list.
           && !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
             && oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o.name == j.name))))
       )
@@ -115,11 +125,14 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
+      // Refuse if both specs name an existing cluster,
       !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
         && has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
+        // and the Etcd is scaling,
         && has(oldObject.status) && has(oldObject.status.conditions)
         && oldObject.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
           && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut'])
+        // and a name is missing from the new list.
         && oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o,
           !object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name)))
       )
@@ -127,9 +140,11 @@ spec:
       until condition ScaleOperationInProgress is False, then remove them again. (bootstrap-removal-blocked)
     messageExpression: |-
       'Removing bootstrap member %s is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then remove it again%s. (bootstrap-removal-blocked)'.format([
+        // The first missing name, and the operation.
         oldObject.spec.etcd.bootstrapWithExistingCluster.members.filter(o,
           !object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))[0].name,
         oldObject.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
+        // A scale-out from 0 is the join.
         has(oldObject.status.scaleOperation) && oldObject.status.scaleOperation.type == 'ScalingOut' && oldObject.status.scaleOperation.from == 0
         ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
@@ -273,25 +288,19 @@ spec:
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
-      variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, name.matches(
-        '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$'))
+      variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options) || variables.option_supported__unsupported == []
       )
     message: 'An option is refused: Quorate sets it, it can lose data, or it is not
       a supported etcd option. Use a name from docs/etcd/options.md. (option-supported)'
     messageExpression: |-
-      [variables.specEtcd.options.filter(name, !name.matches(
-        '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$'))].map(names, names.filter(a, names.all(b, a <= b))[0]).map(name,
-        'The option %s %s (option-supported)'.format([name, name.matches(
-          '^(name|data-dir|wal-dir|config-file|quota-backend-bytes|max-(wals|snapshots|learners)|force-new-cluster|unsafe-no-fsync|strict-reconfig-check|pre-vote|feature-gates|(experimental-)?bootstrap-defrag-.*|(listen|advertise|initial-advertise|initial-cluster|discovery|auto-compaction|auth-token|peer|client)(-.*)?|(cert|key|trusted-ca)-file|auto-tls)$')
-          ? 'is refused: Quorate sets it from the spec, or it can lose data. Remove it, and use the field of spec.etcd if there is one.'
-          : 'is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-.']))[0]
+      'The option %s %s (option-supported)'.format([variables.option_supported__firstUnsupported, variables.option_supported__isReserved
+        ? 'is refused: Quorate sets it from the spec, or it can lose data. Remove it, and use the field of spec.etcd if there is one.'
+        : 'is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-.'])
     reason: Invalid
   - expression: |-
       request.?subResource.orValue('') != '' || (
-      variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, !name.matches(
-        '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$')
-        || (name + '=' + string(variables.specEtcd.options[name])).matches(
-        '^((backend-batch-limit|bcrypt-cost|compaction-batch-limit|election-timeout|heartbeat-interval|max-concurrent-streams|max-request-bytes|max-txn-ops|snapshot-count)=[0-9]+|(backend-batch-interval|compaction-sleep-interval|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|warning-apply-duration|watch-progress-notify-interval)=([0-9.]+(ms|s|m|h))+|(enable-grpc-gateway|enable-pprof|initial-election-tick-advance)=(true|false)|backend-bbolt-freelist-type=(array|map)|cipher-suites=[A-Z0-9_, ]+|log-level=(debug|info|warn|error)|metrics=(basic|extensive)|tls-min-version=TLS1[.][23])$'))
+      variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options)
+      || variables.option_value__hasValidIntegers && variables.option_value__hasValidDurations && variables.option_value__hasValidBooleans && variables.option_value__hasValidOthers
       )
     message: 'A value in spec.etcd.options is refused: it does not have the format
       of its option. Use plain integers for sizes and for heartbeat-interval and election-timeout
@@ -377,11 +386,7 @@ spec:
     reason: Invalid
   - expression: |-
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
-      has(oldObject.metadata.deletionTimestamp)
-      || !oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'ClusterShared' && c.status == 'True')
-      || oldObject.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, object.spec.?etcd.?additionalAdvertisePeerURLs.hasValue() && m.urls.all(u,
-        !oldObject.status.?additionalPeerURLs.orValue([]).exists(a, a.memberName == m.memberName && u in a.urls)
-        || object.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).exists(n, n.memberName == m.memberName && u in n.urls)))
+      has(oldObject.metadata.deletionTimestamp) || !variables.peer_urls_still_needed__isShared || variables.peer_urls_still_needed__keepsField && variables.peer_urls_still_needed__keepsAdvertisedURLs
       )
     message: 'Removing this field, or a URL in status.additionalPeerURLs, is refused
       while the cluster also has members of others: they need the URLs to reach this
@@ -390,8 +395,8 @@ spec:
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
-      variables.peers_authenticated__protocols[0].hasPeerTLS || variables.peers_authenticated__mayBeOpen
-      || oldObject != null && !variables.peers_authenticated__protocols[1].hasPeerTLS
+      variables.peers_authenticated__hasPeerTLS[0] || variables.peers_authenticated__mayBeOpen
+      || oldObject != null && !variables.peers_authenticated__hasPeerTLS[1]
       || oldObject.?status.?peerTLS.hasValue() && oldObject.status.peerTLS in ['Disabled', 'Preparing']
       )
     message: 'These settings are refused: without TLS between members, any pod could
@@ -479,10 +484,13 @@ spec:
     reason: Invalid
   - expression: |-
       oldObject == null || (
+      // Refuse fewer replicas, other than 0,
       !(object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
+        // while members join or bootstrap members are being removed,
         && has(oldObject.status) && has(oldObject.status.conditions)
         && oldObject.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
           && c.status == 'True' && c.reason in ['ScalingOut', 'BootstrapMembersRemoval'])
+        // unless that cancels a stalled scale-out.
         && !(has(oldObject.status.scaleOperation)
           && oldObject.status.scaleOperation.type == 'ScalingOut'
           && (oldObject.status.scaleOperation.from == 0 || oldObject.status.scaleOperation.from == object.spec.replicas)
@@ -524,28 +532,29 @@ spec:
       Finish or cancel the migration, wait until condition ClusterShared is gone,
       then scale to 0. (shared-not-to-zero)'
     messageExpression: |-
+      // Without bootstrap members, the others have joined this Etcd.
       !(has(oldObject.status.bootstrapWithExistingClusterMembers) && oldObject.status.bootstrapWithExistingClusterMembers.size() > 0)
       ? 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
       : 'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
         oldObject.spec.replicas,
         oldObject.status.bootstrapWithExistingClusterMembers.size(), oldObject.status.bootstrapWithExistingClusterMembers[0].name,
+        // The next step depends on whether the field is still set, and whether the Etcd is scaling.
         !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster))
         ? 'bootstrapWithExistingCluster is already unset: wait until the bootstrap members are removed and condition ScaleOperationInProgress is False'
         : has(oldObject.status.conditions) && oldObject.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
             && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut'])
         ? 'Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again'
         : 'Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False',
+        // A scale-out from 0 is the join.
         has(oldObject.status.scaleOperation) && oldObject.status.scaleOperation.type == 'ScalingOut' && oldObject.status.scaleOperation.from == 0
         ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
-      object.spec.?storage.?onResize != optional.of('Replace') || !oldObject.?status.?space.?volume.hasValue()
-      || !has(oldObject.status.space.quota)
-      || variables.smaller_storage_fits__size >= quantity(string(oldObject.spec.storage.size)).asApproximateFloat()
-      || variables.smaller_storage_fits__size >= quantity(string(oldObject.status.space.volume)).asApproximateFloat()
-      || variables.smaller_storage_fits__quota * 2.5 <= variables.smaller_storage_fits__size
-        && [?oldObject.status.space.?size].all(database, quantity(string(database)).asApproximateFloat() <= variables.smaller_storage_fits__quota * 0.9)
+      object.spec.?storage.?onResize != optional.of('Replace')
+      || !oldObject.?status.?space.?volume.hasValue() || !has(oldObject.status.space.quota)
+      || !variables.smaller_storage_fits__shrinksVolumes
+      || variables.smaller_storage_fits__quotaFitsVolume && variables.smaller_storage_fits__databaseFitsQuota
       )
     message: 'Reducing storage.size is refused: the database and its quota would not
       fit. The quota can be at most 40% of the new size, and the database at most
@@ -554,11 +563,14 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
+      // Refuse if the Etcd is hibernated,
       !(oldObject.spec.replicas == 0
+        // and a member that the status records is in the old list,
         && has(oldObject.status) && has(oldObject.status.bootstrapWithExistingClusterMembers)
         && has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
         && oldObject.status.bootstrapWithExistingClusterMembers.exists(j,
           oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
+          // but not in the new list.
           && !(has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
             && object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
       )
@@ -626,9 +638,12 @@ spec:
     reason: Invalid
   - expression: |-
       oldObject == null || (
+      // Allow it if no member is known,
       !has(oldObject.status) || !has(oldObject.status.members)
+      // or the version, or else the image, stays the same,
       || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
+        // or no member is too old for the requested minor version.
         || !oldObject.status.members.exists(m, has(m.version)
           && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
             || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
@@ -637,8 +652,10 @@ spec:
       run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7.
       Upgrade to that patch version first. (version-below-floor)'
     messageExpression: |-
+      // Take the version from the field or from the tag.
       [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
         .map(asked, 'Upgrading to etcd %s is refused: a member runs %s, and upgrading from that version is not safe. Upgrade to %s first, and continue once condition Ready is True. (version-below-floor)'.format(
+          // Name the first member that is too old.
           asked.startsWith('3.6')
           ? [asked, oldObject.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']
           : [asked, oldObject.status.members.filter(m, has(m.version) && m.version.matches('^3[.]6[.]([0-9]|10)$'))[0].version, '3.6.11 or a later 3.6']))[0]
@@ -661,12 +678,15 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
+      // Only a spec with both fields is judged.
       !has(object.spec.etcd) || !has(object.spec.etcd.version) || !has(object.spec.etcd.image)
+      // If the image stays, the version must stay too, or be that of a member, if any reports one.
       || (object.spec.etcd.image in [?oldObject.spec.?etcd.?image]
         ? object.spec.etcd.version in [?oldObject.spec.?etcd.?version]
           || !has(oldObject.status) || !has(oldObject.status.members)
           || !oldObject.status.members.exists(m, has(m.version))
           || oldObject.status.members.exists(m, object.spec.etcd.version.find('3.*') in [?m.?version])
+        // A new image must have this version in its tag, or none.
         : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', object.spec.etcd.version.find('3.*')])
       )
     message: 'This version is refused: spec.etcd.image takes precedence and contains
@@ -675,8 +695,10 @@ spec:
     messageExpression: |-
       'Version %s is refused: spec.etcd.image takes precedence and contains etcd %s. Set spec.etcd.version to %s, or remove it. To run a different version, change the image. (version-matches-image)'.format([
         object.spec.etcd.version,
+        // The version in the image, as a member or the tag reports it.
         object.spec.etcd.image in [?oldObject.spec.?etcd.?image] ? oldObject.status.members.filter(m, has(m.version))[0].version
         : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*'),
+        // The same again.
         object.spec.etcd.image in [?oldObject.spec.?etcd.?image] ? oldObject.status.members.filter(m, has(m.version))[0].version
         : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*')])
     reason: Invalid
@@ -693,8 +715,10 @@ spec:
       status.clusterVersion. (version-skips-a-minor)'
     messageExpression: |-
       'Upgrading from etcd %s to %s is refused: etcd can be upgraded by only one minor version at a time. Upgrade to %s first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'.format([
+        // The current minor version, and the requested version.
         oldObject.status.clusterVersion.find('^3[.][0-9]+'),
         [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+        // The next step, which version-below-floor must allow too.
         has(oldObject.status.members) && oldObject.status.members.exists(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')) ? '3.5.26 or a later 3.5'
         : oldObject.status.clusterVersion.startsWith('3.5.') ? '3.6.11 or a later 3.6'
         : '3.%d.0 or later'.format([int(oldObject.status.clusterVersion.split('.')[1]) + 1])])
@@ -729,12 +753,14 @@ spec:
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
     name: clients_authenticated__hasDefaultTLS
+  - expression: '[object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({})
+      : oldObject.spec.?etcd.orValue({})]'
+    name: clients_authenticated__specs
   - expression: |-
-      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
+      variables.clients_authenticated__specs.map(c, {
         'issuesClientTLS':
           has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.clients_authenticated__hasDefaultTLS,
         'hasOwnClientTLS': has(c.clientTLS),
-        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.clients_authenticated__hasDefaultTLS),
         'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
         'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
       })
@@ -754,12 +780,14 @@ spec:
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
     name: clients_switch_on_purpose__hasDefaultTLS
+  - expression: '[object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({})
+      : oldObject.spec.?etcd.orValue({})]'
+    name: clients_switch_on_purpose__specs
   - expression: |-
-      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
+      variables.clients_switch_on_purpose__specs.map(c, {
         'issuesClientTLS':
           has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.clients_switch_on_purpose__hasDefaultTLS,
         'hasOwnClientTLS': has(c.clientTLS),
-        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.clients_switch_on_purpose__hasDefaultTLS),
         'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
         'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
       })
@@ -780,12 +808,17 @@ spec:
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
     name: open_etcd_exposed__hasDefaultTLS
+  - expression: '[object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({})
+      : oldObject.spec.?etcd.orValue({})]'
+    name: open_etcd_exposed__specs
+  - expression: 'variables.open_etcd_exposed__specs.map(c, has(c.peerTLS) || (has(c.tls)
+      ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.open_etcd_exposed__hasDefaultTLS))'
+    name: open_etcd_exposed__hasPeerTLS
   - expression: |-
-      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
+      variables.open_etcd_exposed__specs.map(c, {
         'issuesClientTLS':
           has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.open_etcd_exposed__hasDefaultTLS,
         'hasOwnClientTLS': has(c.clientTLS),
-        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.open_etcd_exposed__hasDefaultTLS),
         'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
         'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
       })
@@ -808,27 +841,83 @@ spec:
     name: open_etcd_exposed__exposesService
   - expression: variables.open_etcd_exposed__admitsAnyClient[1]
     name: open_etcd_exposed__hasOpenClientPort
-  - expression: variables.open_etcd_exposed__protocols[1].hasPeerTLS && oldObject.?status.?peerTLS.orValue('Enabled')
+  - expression: variables.open_etcd_exposed__hasPeerTLS[1] && oldObject.?status.?peerTLS.orValue('Enabled')
       == 'Enabled'
     name: open_etcd_exposed__hasClosedPeerPort
+  - expression: |-
+      ['backend-batch-limit', 'bcrypt-cost', 'compaction-batch-limit', 'election-timeout', 'heartbeat-interval', 'max-concurrent-streams',
+        'max-request-bytes', 'max-txn-ops', 'snapshot-count']
+    name: option_supported__integerOptions
+  - expression: |-
+      ['backend-batch-interval', 'compaction-sleep-interval', 'grpc-keepalive-interval', 'grpc-keepalive-min-time',
+        'grpc-keepalive-timeout', 'warning-apply-duration', 'watch-progress-notify-interval']
+    name: option_supported__durationOptions
+  - expression: |-
+      ['enable-grpc-gateway', 'enable-pprof', 'initial-election-tick-advance', 'backend-bbolt-freelist-type', 'cipher-suites',
+        'log-level', 'metrics', 'tls-min-version']
+    name: option_supported__otherOptions
+  - expression: variables.specEtcd.options.filter(name, !(name in variables.option_supported__integerOptions
+      + variables.option_supported__durationOptions + variables.option_supported__otherOptions))
+    name: option_supported__unsupported
+  - expression: variables.option_supported__unsupported.filter(a, variables.option_supported__unsupported.all(b,
+      a <= b))[0]
+    name: option_supported__firstUnsupported
+  - expression: |-
+      variables.option_supported__firstUnsupported.matches(
+        '^(name|data-dir|wal-dir|config-file|quota-backend-bytes|max-(wals|snapshots|learners)|force-new-cluster|unsafe-no-fsync|strict-reconfig-check|pre-vote|feature-gates|(experimental-)?bootstrap-defrag-.*|(listen|advertise|initial-advertise|initial-cluster|discovery|auto-compaction|auth-token|peer|client)(-.*)?|(cert|key|trusted-ca)-file|auto-tls)$')
+    name: option_supported__isReserved
+  - expression: |-
+      ['backend-batch-limit', 'bcrypt-cost', 'compaction-batch-limit', 'election-timeout', 'heartbeat-interval', 'max-concurrent-streams',
+        'max-request-bytes', 'max-txn-ops', 'snapshot-count']
+      .all(name, !(name in variables.specEtcd.options) || string(variables.specEtcd.options[name]).matches('^[0-9]+$'))
+    name: option_value__hasValidIntegers
+  - expression: |-
+      ['backend-batch-interval', 'compaction-sleep-interval', 'grpc-keepalive-interval', 'grpc-keepalive-min-time',
+        'grpc-keepalive-timeout', 'warning-apply-duration', 'watch-progress-notify-interval']
+      .all(name, !(name in variables.specEtcd.options) || string(variables.specEtcd.options[name]).matches('^([0-9.]+(ms|s|m|h))+$'))
+    name: option_value__hasValidDurations
+  - expression: |-
+      ['enable-grpc-gateway', 'enable-pprof', 'initial-election-tick-advance']
+      .all(name, !(name in variables.specEtcd.options) || string(variables.specEtcd.options[name]).matches('^(true|false)$'))
+    name: option_value__hasValidBooleans
+  - expression: |-
+      {
+        'backend-bbolt-freelist-type': '^(array|map)$',
+        'cipher-suites': '^[A-Z0-9_, ]+$',
+        'log-level': '^(debug|info|warn|error)$',
+        'metrics': '^(basic|extensive)$',
+        'tls-min-version': '^TLS1[.][23]$'
+      }
+    name: option_value__otherFormats
+  - expression: variables.option_value__otherFormats.all(name, !(name in variables.specEtcd.options)
+      || string(variables.specEtcd.options[name]).matches(variables.option_value__otherFormats[name]))
+    name: option_value__hasValidOthers
   - expression: |-
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
     name: peer_urls_after_tls__hasDefaultTLS
+  - expression: oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'ClusterShared'
+      && c.status == 'True')
+    name: peer_urls_still_needed__isShared
+  - expression: oldObject.spec.?etcd.?additionalAdvertisePeerURLs.orValue([])
+    name: peer_urls_still_needed__before
+  - expression: variables.peer_urls_still_needed__before == [] || object.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
+    name: peer_urls_still_needed__keepsField
+  - expression: |-
+      variables.peer_urls_still_needed__before.all(m, m.urls.all(u,
+        !oldObject.status.?additionalPeerURLs.orValue([]).exists(a, a.memberName == m.memberName && u in a.urls)
+        || object.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).exists(n, n.memberName == m.memberName && u in n.urls)))
+    name: peer_urls_still_needed__keepsAdvertisedURLs
   - expression: |-
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
     name: peers_authenticated__hasDefaultTLS
-  - expression: |-
-      [object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({}) : oldObject.spec.?etcd.orValue({})].map(c, {
-        'issuesClientTLS':
-          has(c.tls) ? bool(c.tls.?clients.orValue(true)) : !has(c.clientTLS) && !has(c.peerTLS) && variables.peers_authenticated__hasDefaultTLS,
-        'hasOwnClientTLS': has(c.clientTLS),
-        'hasPeerTLS': has(c.peerTLS) || (has(c.tls) ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.peers_authenticated__hasDefaultTLS),
-        'ignoresCertificates': c.?clientCertificates == optional.of('Ignored'),
-        'hasAuth': has(c.auth) && !c.auth.?disabled.orValue(false)
-      })
-    name: peers_authenticated__protocols
+  - expression: '[object.spec.?etcd.orValue({}), oldObject == null ? object.spec.?etcd.orValue({})
+      : oldObject.spec.?etcd.orValue({})]'
+    name: peers_authenticated__specs
+  - expression: 'variables.peers_authenticated__specs.map(c, has(c.peerTLS) || (has(c.tls)
+      ? c.tls.?peers.orValue(true) : !has(c.clientTLS) && variables.peers_authenticated__hasDefaultTLS))'
+    name: peers_authenticated__hasPeerTLS
   - expression: |-
       object.spec.?etcd.?insecure.orValue(false) || oldObject == null && (
         object.spec.?storage.?adoptClusterID.hasValue() || object.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
@@ -848,6 +937,15 @@ spec:
       quantity(string(object.spec.?etcd.?quota.or(object.spec.?etcd.?quotaBackendBytes).orValue(oldObject.status.space.quota)))
         .asApproximateFloat()
     name: smaller_storage_fits__quota
+  - expression: |-
+      variables.smaller_storage_fits__size < quantity(string(oldObject.spec.storage.size)).asApproximateFloat()
+      && variables.smaller_storage_fits__size < quantity(string(oldObject.status.space.volume)).asApproximateFloat()
+    name: smaller_storage_fits__shrinksVolumes
+  - expression: variables.smaller_storage_fits__quota * 2.5 <= variables.smaller_storage_fits__size
+    name: smaller_storage_fits__quotaFitsVolume
+  - expression: '[?oldObject.status.space.?size].all(database, quantity(string(database)).asApproximateFloat()
+      <= variables.smaller_storage_fits__quota * 0.9)'
+    name: smaller_storage_fits__databaseFitsQuota
   - expression: object.?spec.?storage.orValue(null)
     name: specStorage
   - expression: oldObject.?spec.?storage.orValue(null)

@@ -67,14 +67,18 @@ spec:
   - expression: |-
       variables.spec == null || (
       !has(variables.spec.lifecycleExpirationDays) ||
+      // The daily, weekly and monthly snapshots must not expire.
       (!has(variables.spec.keep) ||
         (!has(variables.spec.keep.daily) || variables.spec.keep.daily <= variables.spec.lifecycleExpirationDays) &&
         (!has(variables.spec.keep.weekly) || 7 * variables.spec.keep.weekly <= variables.spec.lifecycleExpirationDays) &&
         (!has(variables.spec.keep.monthly) || 30 * variables.spec.keep.monthly <= variables.spec.lifecycleExpirationDays)) &&
+      // The schedule has at least this many hours between two snapshots.
       [variables.spec.schedule.matches('^(@weekly|[0-9]+ +[0-9]+ +[*] +[*] +[0-9A-Za-z]+$)') ? 168 :
         variables.spec.schedule.matches('^(@daily|[0-9]+ +[0-9]+ )') ? 24 :
         variables.spec.schedule.matches('^(@hourly|[0-9]+ )') ? 1 : 0].map(hours,
+        // The retained snapshots must not expire,
         variables.spec.retention * hours <= 24 * variables.spec.lifecycleExpirationDays &&
+        // nor the window with the snapshot before its start.
         (!has(variables.spec.continuous) || duration(variables.spec.continuous.window).getSeconds() + 3600 * hours <= 86400 * variables.spec.lifecycleExpirationDays))[0]
       ) ? true : variables.spec == variables.oldSpec
     message: 'This spec.lifecycleExpirationDays is refused: the bucket would delete

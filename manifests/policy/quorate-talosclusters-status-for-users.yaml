@@ -23,15 +23,8 @@ spec:
       - talosclusters/status
       scope: '*'
   validations:
-  - expression: |-
-      object.?status.?members == oldObject.?status.?members
-      && object.?status.?lock == oldObject.?status.?lock
-      && object.?status.?clusterID == oldObject.?status.?clusterID
-      && object.?status.?talosClusterID == oldObject.?status.?talosClusterID
-      && object.?status.?removedMembers == oldObject.?status.?removedMembers
-      && object.?status.?restoreEpoch == oldObject.?status.?restoreEpoch
-      && object.?status.?restoreMarker == oldObject.?status.?restoreMarker
-      && (!object.?status.?problems.hasValue() || object.?status.?problems == oldObject.?status.?problems)
+  - expression: variables.cluster_status_is_ours__keepsMembership && variables.cluster_status_is_ours__keepsIdentity
+      && variables.cluster_status_is_ours__keepsRestore && variables.cluster_status_is_ours__keepsOrDropsProblems
     message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch,
       restoreMarker or problems is refused: only the controller can write these status
       fields. Repair or change the cluster instead, and the controller will update
@@ -40,6 +33,23 @@ spec:
       'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch, restoreMarker or problems of %s as %s is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
+  variables:
+  - expression: |-
+      object.?status.?members == oldObject.?status.?members
+      && object.?status.?removedMembers == oldObject.?status.?removedMembers
+      && object.?status.?lock == oldObject.?status.?lock
+    name: cluster_status_is_ours__keepsMembership
+  - expression: |-
+      object.?status.?clusterID == oldObject.?status.?clusterID
+      && object.?status.?talosClusterID == oldObject.?status.?talosClusterID
+    name: cluster_status_is_ours__keepsIdentity
+  - expression: |-
+      object.?status.?restoreEpoch == oldObject.?status.?restoreEpoch
+      && object.?status.?restoreMarker == oldObject.?status.?restoreMarker
+    name: cluster_status_is_ours__keepsRestore
+  - expression: '!object.?status.?problems.hasValue() || object.?status.?problems
+      == oldObject.?status.?problems'
+    name: cluster_status_is_ours__keepsOrDropsProblems
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

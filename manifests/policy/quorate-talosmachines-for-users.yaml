@@ -33,12 +33,8 @@ spec:
       'Revoking the approval of control plane node %s is refused: its etcd member would keep voting, but Quorate would no longer count it. Keep spec.approved set to true (it defaults to false). To remove the machine, approve a replacement if one is needed, then delete this TalosMachine. (machine-approval-kept)'.format([
         oldObject.metadata.name])
     reason: Forbidden
-  - expression: |-
-      !(oldObject.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/machine')
-        && !object.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/machine')
-        && ((has(oldObject.metadata.deletionTimestamp) && oldObject.?status.?etcdMember.hasValue())
-          || oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'Removal'
-            && (c.status == 'True' || c.reason == 'EtcdMemberRemovalFailed'))))
+  - expression: '!(variables.machine_finalizer_held__removesFinalizer && (variables.machine_finalizer_held__isDeletedWithMember
+      || variables.machine_finalizer_held__isRemovalUnfinished))'
     message: 'Removing the finalizer quorate.dev/machine is refused while the removal
       of the machine is in progress or has failed: its etcd member would be orphaned.
       Watch condition Removal. The controller removes the finalizer after the member
@@ -49,6 +45,16 @@ spec:
         oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'Removal')
         ? 'in state ' + oldObject.status.conditions.filter(c, c.type == 'Removal')[0].reason : 'about to begin'])
     reason: Forbidden
+  variables:
+  - expression: |-
+      oldObject.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/machine')
+      && !object.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/machine')
+    name: machine_finalizer_held__removesFinalizer
+  - expression: has(oldObject.metadata.deletionTimestamp) && oldObject.?status.?etcdMember.hasValue()
+    name: machine_finalizer_held__isDeletedWithMember
+  - expression: oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'Removal'
+      && (c.status == 'True' || c.reason == 'EtcdMemberRemovalFailed'))
+    name: machine_finalizer_held__isRemovalUnfinished
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -24,15 +24,8 @@ spec:
       scope: '*'
   validations:
   - expression: |-
-      object.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
-        == oldObject.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
-      && object.?status.?etcdMember == oldObject.?status.?etcdMember
-      && object.?status.?etcdAddress == oldObject.?status.?etcdAddress
-      && object.?status.?address == oldObject.?status.?address
-      && object.?status.?clusterEndpoint == oldObject.?status.?clusterEndpoint
-      && object.?status.?nodeName == oldObject.?status.?nodeName
+      variables.machine_status_is_ours__keepsConditions && variables.machine_status_is_ours__keepsIdentity && variables.machine_status_is_ours__keepsAddresses && variables.machine_status_is_ours__keepsOrDropsProblems
       && object.?status.?observedReconcileRequest == oldObject.?status.?observedReconcileRequest
-      && (!object.?status.?problems.hasValue() || object.?status.?problems == oldObject.?status.?problems)
     message: 'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress,
       address, clusterEndpoint, nodeName, observedReconcileRequest or problems is
       refused: only the controller can write these status fields. Change the spec
@@ -41,6 +34,23 @@ spec:
       'Writing condition Ready, Removal or WrongVoters, or etcdMember, etcdAddress, address, clusterEndpoint, nodeName, observedReconcileRequest or problems of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
+  variables:
+  - expression: |-
+      object.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
+      == oldObject.?status.?conditions.orValue([]).filter(c, c.type in ['Ready', 'Removal', 'WrongVoters'])
+    name: machine_status_is_ours__keepsConditions
+  - expression: |-
+      object.?status.?etcdMember == oldObject.?status.?etcdMember
+      && object.?status.?nodeName == oldObject.?status.?nodeName
+    name: machine_status_is_ours__keepsIdentity
+  - expression: |-
+      object.?status.?etcdAddress == oldObject.?status.?etcdAddress
+      && object.?status.?address == oldObject.?status.?address
+      && object.?status.?clusterEndpoint == oldObject.?status.?clusterEndpoint
+    name: machine_status_is_ours__keepsAddresses
+  - expression: '!object.?status.?problems.hasValue() || object.?status.?problems
+      == oldObject.?status.?problems'
+    name: machine_status_is_ours__keepsOrDropsProblems
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -46,8 +46,7 @@ spec:
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (
-      (object.metadata.?annotations[?'quorate.dev/held-by-restore'] == oldObject.metadata.?annotations[?'quorate.dev/held-by-restore']
-        && object.metadata.?annotations[?'quorate.dev/release'] in [optional.none(), oldObject.metadata.?annotations[?'quorate.dev/release']])
+      variables.release_needs_override__keepsHold && variables.release_needs_override__keepsOrDropsRelease
       || authorizer.group('quorate.dev').resource('talosclusters').namespace(request.namespace).name(oldObject.spec.clusterRef.name).check('override').allowed()
       )
     message: 'Releasing an operation is refused without the verb override on the TalosCluster:
@@ -69,6 +68,12 @@ spec:
       'Restoring cluster %s is refused: %s does not have the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)'.format([
         object.spec.clusterRef.name, request.userInfo.username, object.spec.clusterRef.name])
     reason: Forbidden
+  variables:
+  - expression: object.metadata.?annotations[?'quorate.dev/held-by-restore'] == oldObject.metadata.?annotations[?'quorate.dev/held-by-restore']
+    name: release_needs_override__keepsHold
+  - expression: object.metadata.?annotations[?'quorate.dev/release'] in [optional.none(),
+      oldObject.metadata.?annotations[?'quorate.dev/release']]
+    name: release_needs_override__keepsOrDropsRelease
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -13,7 +13,7 @@ variables:
 - name: hasOpenClientPort
   expression: variables.admitsAnyClient[1]
 - name: hasClosedPeerPort
-  expression: variables.protocols[1].hasPeerTLS && oldSelf.?status.?peerTLS.orValue('Enabled') == 'Enabled'
+  expression: variables.hasPeerTLS[1] && oldSelf.?status.?peerTLS.orValue('Enabled') == 'Enabled'
 # The Service has only the client port.
 expression: |
   variables.mayBeOpen

@@ -4,20 +4,31 @@ resource: etcds
 path: spec.etcd
 action: warn
 operations: [UPDATE]
-# etcd has one revision for all users and roles. A change from clientTLS to Quorate's certificates renames the users with certificates.
+variables:
+- name: keepsAuthEnabled
+  expression: '[self, oldSelf].all(e, has(e.auth) && !e.auth.?disabled.orValue(false))'
+- name: users
+  expression: self.auth.?users.orValue([])
+- name: oldUsers
+  expression: oldSelf.auth.?users.orValue([])
+- name: hasPasswords
+  expression: has(oldSelf.auth.rootPasswordSecretRef) || variables.oldUsers.exists(u, u.login == 'Password')
+- name: keepsUsers
+  expression: |
+    self.auth.?rootPasswordSecretRef == oldSelf.auth.?rootPasswordSecretRef
+    && variables.users.all(u, u in variables.oldUsers) && variables.oldUsers.all(u, u in variables.users)
+# A change from clientTLS to Quorate's certificates renames the users with certificates.
+- name: renamesUsers
+  expression: has(oldSelf.clientTLS) && !has(self.clientTLS) && variables.users.exists(u, u.login != 'Password')
+# etcd has one revision for all users and roles, so a change of any user makes every token stale.
 expression: |
-  [self, oldSelf].exists(e, !has(e.auth) || e.auth.?disabled.orValue(false))
-  || !has(oldSelf.auth.rootPasswordSecretRef) && !oldSelf.auth.?users.orValue([]).exists(u, u.login == 'Password')
-  || self.auth.?rootPasswordSecretRef == oldSelf.auth.?rootPasswordSecretRef
-    && self.auth.?users.orValue([]).all(u, u in oldSelf.auth.?users.orValue([])
-      && (u.login == 'Password' || !has(oldSelf.clientTLS) || has(self.clientTLS)))
-    && oldSelf.auth.?users.orValue([]).all(u, u in self.auth.?users.orValue([]))
+  !variables.keepsAuthEnabled || !variables.hasPasswords || variables.keepsUsers && !variables.renamesUsers
 message: >-
   This change makes the tokens of all users with a password stale.
   Restart the clients that do not log in again by themselves, such as older versions of Patroni. (tokens-become-stale)
 messageExpression: |
   'This change makes the tokens of these users stale: '
-  + (oldSelf.auth.?users.orValue([]).filter(u, u.login == 'Password').map(u, u.name)
+  + (variables.oldUsers.filter(u, u.login == 'Password').map(u, u.name)
     + (has(oldSelf.auth.rootPasswordSecretRef) ? ['root'] : [])).join(', ')
   + '. Restart the clients that do not log in again by themselves, such as older versions of Patroni. (tokens-become-stale)'
 reason: FieldValueInvalid

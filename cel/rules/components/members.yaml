@@ -28,12 +28,12 @@ variables:
       || live.etcd.status.?foreignMembers.orValue([]).exists(f, f.id == m.id))
 - name: ownVoters
   expression: variables.voters.filter(m, !variables.foreignVoters.exists(f, f.id == m.id))
+- name: unlistedPodNames
+  expression: variables.pods.map(p, p.metadata.name).filter(name, !variables.ownVoters.exists(v, v.name == name))
 # Each own voter, and each pod that the status does not list as one. name is that of the pod. voter, pod and pvc may be missing.
 - name: members
   expression: |
-    (variables.ownVoters.map(v, v.name)
-      + variables.pods.map(p, p.metadata.name).filter(name, !variables.ownVoters.exists(v, v.name == name))
-    ).map(name, {
+    (variables.ownVoters.map(v, v.name) + variables.unlistedPodNames).map(name, {
       'name': dyn(name),
       'pvcName': dyn('data-' + name),
       ?'voter': variables.ownVoters.filter(v, v.name == name)[?0],
@@ -124,10 +124,12 @@ variables:
 - name: newTaints
   expression: |
     self == null ? [] : self.spec.?taints.orValue([]).filter(t, t.effect == 'NoExecute' && !(t in oldSelf.spec.?taints.orValue([])))
+- name: membersOnNode
+  expression: variables.members.filter(m, m.?pod.?spec.?nodeName == optional.of(oldSelf.metadata.name))
 # For each member on the Node, a list with the tolerations of each new taint.
 - name: tolerationsOnNode
   expression: |
-    variables.members.filter(m, m.?pod.?spec.?nodeName == optional.of(oldSelf.metadata.name)).map(m, {
+    variables.membersOnNode.map(m, {
       'name': m.name,
       'ofTaints': dyn(variables.newTaints.map(taint, m.pod.spec.?tolerations.orValue([]).filter(t,
         t.?effect.orValue('NoExecute') == 'NoExecute' && t.?key.orValue(taint.key) == taint.key
@@ -244,13 +246,15 @@ variables:
       has(m.voter)
       && !(m.voter.id in live.etcd.status.repair.?corruptMembers.orValue([]))
       && variables.chosenGroups.all(g, m.voter.id in g.members))
-- name: howToEndDispute
+- name: howToChooseData
   expression: |
-    variables.chosenGroups != [] ? ' Its data was chosen. Wait until the other members have been replaced.'
-    : live.etcd.status.repair.dataGroups.map(g,
+    live.etcd.status.repair.dataGroups.map(g,
       ' To keep the data of %s, run "kubectl annotate --overwrite -n %s etcd/%s quorate.dev/trust-member=%s".'.format([
         live.etcd.status.members.filter(m, m.id in g.members).map(m, m.name).join(' and '),
         live.etcd.metadata.namespace, live.etcd.metadata.name, g.members[0] + variables.choiceSuffix])).join('')
+- name: howToEndDispute
+  expression: |
+    variables.chosenGroups != [] ? ' Its data was chosen. Wait until the other members have been replaced.' : variables.howToChooseData
 
 # For the messages.
 - name: refusedRequest
@@ -269,21 +273,25 @@ variables:
     ' To go ahead anyway, first run "kubectl annotate %s%s/%s quorate.dev/skip-protection=true".'.format([
       has(oldSelf.metadata.namespace) ? '-n ' + oldSelf.metadata.namespace + ' ' : '', oldSelf.kind.lowerAscii(), oldSelf.metadata.name])
 
-# The webhook reads the following three, and reserves the disruptions of a request that the rules admit.
+# The webhook reads etcdUID, presentUIDs and disruptions, and reserves the disruptions of a request that the rules admit.
 - name: etcdUID
   expression: live.etcd.metadata.uid
 # A reservation ends once its object is no longer among these.
 - name: presentUIDs
   expression: (live.pods + live.pvcs).filter(o, !has(o.metadata.deletionTimestamp)).map(o, o.metadata.uid)
-# A forged review reserves nothing without the UID of a live object. A Node's pod is reserved even if it is down,
-# because it may come up before Kubernetes deletes it.
-- name: disruptions
+# A Node's pod is reserved even if it is down, because it may come up before Kubernetes deletes it.
+- name: disruptionsByNode
   expression: |
-    !variables.hasCluster || variables.canNeverSpareVoter ? []
-    : oldSelf.kind == 'Node'
-    ? variables.targets.filter(m, variables.holdsNodes && m.name in variables.stayingNames)
+    variables.targets.filter(m, variables.holdsNodes && m.name in variables.stayingNames)
       .map(m, {'member': m.name, 'uid': m.pod.metadata.uid})
-    : variables.disrupted
+# A forged review reserves nothing without the UID of a live object.
+- name: disruptionsByDeletion
+  expression: |
+    variables.disrupted
       .map(m, {'member': m.name, 'uid':
         (variables.isForVolume ? m.?pvc : live.pods.filter(p, p.metadata.name == m.name)[?0]).?metadata.?uid.orValue('')})
       .filter(d, d.uid in variables.presentUIDs && (oldSelf.kind == 'PersistentVolume' || d.uid == oldSelf.metadata.uid))
+- name: disruptions
+  expression: |
+    !variables.hasCluster || variables.canNeverSpareVoter ? []
+    : oldSelf.kind == 'Node' ? variables.disruptionsByNode : variables.disruptionsByDeletion

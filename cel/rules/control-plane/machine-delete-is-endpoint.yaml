@@ -8,20 +8,29 @@ live:
     name: oldSelf.spec.clusterRef.name
   machines:
     resource: talosmachines
-# The other machines are asked, because the status of a dead machine never changes.
+variables:
+- name: isClusterDeleted
+  expression: live.cluster == null || has(live.cluster.metadata.deletionTimestamp)
+- name: others
+  expression: |
+    live.machines.filter(m, m.metadata.name != oldSelf.metadata.name
+      && m.spec.clusterRef.name == oldSelf.spec.clusterRef.name
+      && m.spec.approved
+      && !has(m.metadata.deletionTimestamp))
 # A machine that has a second TalosMachine stays in the cluster.
+- name: hasSecondTalosMachine
+  expression: variables.others.exists(m, m.?status.?etcdMember.?id == optional.of(oldSelf.status.etcdMember.id))
+# The other machines are asked, because the status of a dead machine never changes.
+- name: isEndpointOfOthers
+  expression: |
+    variables.others.exists(m, [?m.?status.?clusterEndpoint].exists(endpoint,
+      oldSelf.status.?address == optional.of(endpoint)
+      || oldSelf.status.etcdMember.?peerURLs.orValue([]).exists(peer, url(peer).getHostname() == endpoint)))
 expression: |
-  live.cluster == null
-  || has(live.cluster.metadata.deletionTimestamp)
+  variables.isClusterDeleted
   || !oldSelf.?status.?etcdMember.hasValue()
-  || [live.machines.filter(m, m.metadata.name != oldSelf.metadata.name
-    && m.spec.clusterRef.name == oldSelf.spec.clusterRef.name
-    && m.spec.approved
-    && !has(m.metadata.deletionTimestamp))].map(others,
-      others.exists(m, m.?status.?etcdMember.?id == optional.of(oldSelf.status.etcdMember.id))
-      || !others.exists(m, [?m.?status.?clusterEndpoint].exists(endpoint,
-        oldSelf.status.?address == optional.of(endpoint)
-        || oldSelf.status.etcdMember.?peerURLs.orValue([]).exists(peer, url(peer).getHostname() == endpoint))))[0]
+  || variables.hasSecondTalosMachine
+  || !variables.isEndpointOfOthers
 message: >-
   Deleting this control plane node is refused: it is the cluster endpoint of other nodes, which need it to reach the Kubernetes API and to join etcd. First point cluster.controlPlane.endpoint to another node, a virtual IP or a load balancer in the Talos configuration of every node. (machine-delete-is-endpoint)
 reason: FieldValueForbidden

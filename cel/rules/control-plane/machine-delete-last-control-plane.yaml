@@ -8,17 +8,21 @@ live:
     name: oldSelf.spec.clusterRef.name
   machines:
     resource: talosmachines
-# Not approved and without a member is a stranger, whom nobody counts on; a voter without approval is a voter.
+variables:
+# Nobody counts on a machine that is not approved and has no member. A voter whose approval is gone is still a voter.
+- name: isStranger
+  expression: '!oldSelf.spec.approved && !oldSelf.?status.?etcdMember.hasValue()'
+- name: isClusterDeleted
+  expression: live.cluster == null || has(live.cluster.metadata.deletionTimestamp)
+- name: hasOtherControlPlane
+  expression: |
+    live.machines.exists(m, m.metadata.name != oldSelf.metadata.name
+      && m.spec.clusterRef.name == oldSelf.spec.clusterRef.name
+      && m.spec.role == 'controlplane'
+      && m.spec.approved
+      && !has(m.metadata.deletionTimestamp))
 expression: |
-  oldSelf.spec.role != 'controlplane'
-  || (!oldSelf.spec.approved && !oldSelf.?status.?etcdMember.hasValue())
-  || live.cluster == null
-  || has(live.cluster.metadata.deletionTimestamp)
-  || live.machines.exists(m, m.metadata.name != oldSelf.metadata.name
-    && m.spec.clusterRef.name == oldSelf.spec.clusterRef.name
-    && m.spec.role == 'controlplane'
-    && m.spec.approved
-    && !has(m.metadata.deletionTimestamp))
+  oldSelf.spec.role != 'controlplane' || variables.isStranger || variables.isClusterDeleted || variables.hasOtherControlPlane
 message: >-
   Deleting the last control plane node is refused: the cluster and its etcd data would be lost. Approve another control plane node first, or delete the TalosCluster to remove the entire cluster. (machine-delete-last-control-plane)
 messageExpression: |

@@ -4,10 +4,13 @@ resource: etcds
 # The one exit: a scale-out that is Stalled goes back to exactly the size it began at. A creation or a join
 # began at 0, which is no size to run at: there any smaller one will do, an ordinary removal that the guard proves.
 expression: |
+  // Refuse fewer replicas, other than 0,
   !(self.spec.replicas > 0 && self.spec.replicas < oldSelf.spec.replicas
+    // while members join or bootstrap members are being removed,
     && has(oldSelf.status) && has(oldSelf.status.conditions)
     && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
       && c.status == 'True' && c.reason in ['ScalingOut', 'BootstrapMembersRemoval'])
+    // unless that cancels a stalled scale-out.
     && !(has(oldSelf.status.scaleOperation)
       && oldSelf.status.scaleOperation.type == 'ScalingOut'
       && (oldSelf.status.scaleOperation.from == 0 || oldSelf.status.scaleOperation.from == self.spec.replicas)

@@ -34,3 +34,33 @@ cases:
     The option color is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-. (option-supported)
 - {name: stored options stay editable, old: {spec: {etcd: {options: {color: red}}}}, patch: {spec: {replicas: 5}}, expect: allow}
 - {name: options removed, old: {spec: {etcd: {options: {color: red}}}}, patch: {spec: {etcd: {options: null}}}, expect: allow}
+- name: every option
+  patch:
+    spec:
+      etcd:
+        options:
+          backend-batch-interval: 5s
+          backend-batch-limit: 10
+          backend-bbolt-freelist-type: map
+          bcrypt-cost: 10
+          cipher-suites: TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
+          compaction-batch-limit: 10
+          compaction-sleep-interval: 5s
+          election-timeout: 1000
+          enable-grpc-gateway: "true"
+          enable-pprof: "true"
+          grpc-keepalive-interval: 5s
+          grpc-keepalive-min-time: 5s
+          grpc-keepalive-timeout: 5s
+          heartbeat-interval: 10
+          initial-election-tick-advance: "true"
+          log-level: warn
+          max-concurrent-streams: 10
+          max-request-bytes: 10
+          max-txn-ops: 10
+          metrics: extensive
+          snapshot-count: 10
+          tls-min-version: TLS1.2
+          warning-apply-duration: 5s
+          watch-progress-notify-interval: 5s
+  expect: allow

@@ -1,15 +1,18 @@
 id: bootstrap-readd-blocked
 doc: A bootstrap member cannot be added back to the list while it is being removed.
 resource: etcds
-# Being removed: recorded in status as joined, and already gone from the list.
 expression: |
+  // Refuse if the new spec names an existing cluster,
   !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+    // and bootstrap members are being removed,
     && has(oldSelf.status) && has(oldSelf.status.conditions)
     && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
       && c.status == 'True' && c.reason == 'BootstrapMembersRemoval')
+    // and a member that the status still records is in the new list,
     && has(oldSelf.status.bootstrapWithExistingClusterMembers)
     && oldSelf.status.bootstrapWithExistingClusterMembers.exists(j,
       self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
+      // but not in the old list.
       && !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
         && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o.name == j.name))))
 message: >-

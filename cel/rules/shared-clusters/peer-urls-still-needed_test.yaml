@@ -21,3 +21,4 @@ cases:
 - {name: not shared, old: {status: {conditions: [{type: Ready, status: 'True', reason: Test, message: '', lastTransitionTime: '2030-01-02T15:04:05Z'}, {type: ClusterShared, status: 'False', reason: Test, message: '', lastTransitionTime: '2030-01-02T15:04:05Z'}]}}, patch: {spec: {etcd: {additionalAdvertisePeerURLs: null}}}, expect: allow}
 - {name: deleted, old: {metadata: {deletionTimestamp: '2030-01-02T15:04:05Z'}}, patch: {spec: {etcd: {additionalAdvertisePeerURLs: null}}}, expect: allow}
 - {name: a deletion sent along changes nothing, raw: true, patch: {metadata: {deletionTimestamp: '2030-01-02T15:04:05Z'}, spec: {etcd: {additionalAdvertisePeerURLs: null}}}, expect: deny}
+- {name: shared without such URLs, old: {spec: {etcd: {additionalAdvertisePeerURLs: null}}}, patch: {spec: {replicas: 3}}, expect: allow}

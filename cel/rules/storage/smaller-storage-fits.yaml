@@ -10,13 +10,19 @@ variables:
   expression: |
     quantity(string(self.spec.?etcd.?quota.or(self.spec.?etcd.?quotaBackendBytes).orValue(oldSelf.status.space.quota)))
       .asApproximateFloat()
+- name: shrinksVolumes
+  expression: |
+    variables.size < quantity(string(oldSelf.spec.storage.size)).asApproximateFloat()
+    && variables.size < quantity(string(oldSelf.status.space.volume)).asApproximateFloat()
+- name: quotaFitsVolume
+  expression: variables.quota * 2.5 <= variables.size
+- name: databaseFitsQuota
+  expression: '[?oldSelf.status.space.?size].all(database, quantity(string(database)).asApproximateFloat() <= variables.quota * 0.9)'
 expression: |
-  self.spec.?storage.?onResize != optional.of('Replace') || !oldSelf.?status.?space.?volume.hasValue()
-  || !has(oldSelf.status.space.quota)
-  || variables.size >= quantity(string(oldSelf.spec.storage.size)).asApproximateFloat()
-  || variables.size >= quantity(string(oldSelf.status.space.volume)).asApproximateFloat()
-  || variables.quota * 2.5 <= variables.size
-    && [?oldSelf.status.space.?size].all(database, quantity(string(database)).asApproximateFloat() <= variables.quota * 0.9)
+  self.spec.?storage.?onResize != optional.of('Replace')
+  || !oldSelf.?status.?space.?volume.hasValue() || !has(oldSelf.status.space.quota)
+  || !variables.shrinksVolumes
+  || variables.quotaFitsVolume && variables.databaseFitsQuota
 message: >-
   Reducing storage.size is refused: the database and its quota would not fit. The quota can be at most 40% of the new size, and the
   database at most 90% of the quota. status.space has both. Lower spec.etcd.quota in the same change, or choose a larger size.

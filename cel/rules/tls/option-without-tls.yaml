@@ -4,7 +4,7 @@ resource: etcds
 action: warn
 operations: [CREATE, UPDATE]
 expression: |
-  oldSelf != null && self.spec.?etcd == oldSelf.spec.?etcd || variables.hasClientTLS || variables.protocols[0].hasPeerTLS
+  oldSelf != null && self.spec.?etcd == oldSelf.spec.?etcd || variables.hasClientTLS || variables.hasPeerTLS[0]
   || !['cipher-suites', 'tls-min-version'].exists(name, name in self.spec.?etcd.?options.orValue({}))
 message: >-
   cipher-suites and tls-min-version have no effect, because this Etcd does not use TLS. To let Quorate issue certificates, set spec.etcd.tls to {}. (option-without-tls)

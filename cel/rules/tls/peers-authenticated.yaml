@@ -3,8 +3,8 @@ doc: An Etcd can be without TLS between members only with spec.etcd.insecure, un
 resource: etcds
 operations: [CREATE, UPDATE]
 expression: |
-  variables.protocols[0].hasPeerTLS || variables.mayBeOpen
-  || oldSelf != null && !variables.protocols[1].hasPeerTLS
+  variables.hasPeerTLS[0] || variables.mayBeOpen
+  || oldSelf != null && !variables.hasPeerTLS[1]
   || oldSelf.?status.?peerTLS.hasValue() && oldSelf.status.peerTLS in ['Disabled', 'Preparing']
 message: >-
   These settings are refused: without TLS between members, any pod could read and overwrite every key through the peer port. Set

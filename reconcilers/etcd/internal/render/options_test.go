@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,13 +39,26 @@ func TestInvalidOptions(t *testing.T) {
 
 func TestRulesAndManualListTheSupportedOptions(t *testing.T) {
 	names := slices.Sorted(maps.Keys(supportedOptions))
-	pattern := []string{"'^(" + strings.Join(names, "|") + ")$'"}
-	for file, parts := range map[string][]string{"cel/rules/settings/option-supported.yaml": pattern, "cel/rules/settings/option-value.yaml": pattern, "docs/etcd/options.md": names} {
+	read := func(file string) string {
 		content, err := os.ReadFile("../../../../" + file)
-		for _, part := range parts {
-			if !strings.Contains(string(content), part) {
-				t.Errorf("%s lacks %s (%v)", file, part, err)
-			}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(content)
+	}
+	for _, file := range []string{"cel/rules/settings/option-supported.yaml", "cel/rules/settings/option-value.yaml"} {
+		var listed []string
+		for _, quoted := range regexp.MustCompile(`'[a-z-]+'`).FindAllString(read(file), -1) {
+			listed = append(listed, strings.Trim(quoted, "'"))
+		}
+		if slices.Sort(listed); !slices.Equal(listed, names) {
+			t.Errorf("%s lists the options %v, want %v", file, listed, names)
+		}
+	}
+	page := read("docs/etcd/options.md")
+	for _, name := range names {
+		if !strings.Contains(page, name) {
+			t.Errorf("docs/etcd/options.md lacks %s", name)
 		}
 	}
 }
