@@ -53,13 +53,16 @@ func (r *recorded) AddWarning(_, text string) {
 func TestAllowedThroughTheAPIServer(t *testing.T) {
 	f := newFixture(t)
 	f.lives(3, "7")
+	f.judge.verdict = func(*cel.Request) cel.Verdict {
+		return cel.Verdict{Outcome: cel.Allow, Warnings: []string{"Use an odd size. (r)"}}
+	}
 	server := newAPIServer(t, f)
 	warnings := &recorded{}
 	ctx := warning.WithWarningRecorder(t.Context(), warnings)
 	if err := server.Validate(ctx, etcdChange(), server.objects); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"spec.replicas: 4 members have a failure tolerance of 1, the same as 3: use 3 or 5"}; !reflect.DeepEqual(warnings.texts, want) {
+	if want := []string{"Use an odd size. (r)"}; !reflect.DeepEqual(warnings.texts, want) {
 		t.Errorf("warned %q, want %q", warnings.texts, want)
 	}
 	// A size of zero is not on the wire.

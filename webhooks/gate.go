@@ -155,8 +155,7 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 		return nil, err
 	}
 	if verdict.Outcome == cel.Allow {
-		verdict.Warnings = append(slices.Clip(verdict.Warnings), advice(res.kind.GroupKind(), r)...)
-		verdict.Warnings = append(verdict.Warnings, g.storageClassAdvice(ctx, b, res.kind.GroupKind(), r)...)
+		verdict.Warnings = append(slices.Clip(verdict.Warnings), g.storageClassAdvice(ctx, b, res.kind.GroupKind(), r)...)
 	}
 	g.record(review, r, verdict)
 	response := respondTo(r, res, verdict)

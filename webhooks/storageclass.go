@@ -15,12 +15,14 @@ import (
 // classTimeout leaves most of a request's budget to the AdmissionRules.
 const classTimeout = time.Second
 
+var etcdKind = schema.GroupKind{Group: "quorate.dev", Kind: "Etcd"}
+
 // storageClassAdvice warns if an Etcd gets a StorageClass that does not exist. The class may be created later.
 // This is not a rule, because a rule's live read refuses the request if it fails.
 func (g *Gate) storageClassAdvice(ctx context.Context, b budget, kind schema.GroupKind, r *cel.Request) []string {
 	class, _, _ := unstructured.NestedString(r.Object, "spec", "storage", "class")
 	old, _, _ := unstructured.NestedString(r.OldObject, "spec", "storage", "class")
-	if kind != advisedKind || class == "" || class == old {
+	if kind != etcdKind || class == "" || class == old {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(classTimeout, time.Until(b.until)))

@@ -2,7 +2,7 @@
 group: quorate.dev
 crds: [../../manifests/crd/*.yaml]
 controller: system:serviceaccount:quorate-system:quorate-controller
-shared: protocols.yaml
+shared: shared.yaml
 # The rules, by what they protect. The folders components and samples are not listed, because they are loaded separately.
 folders:
 - scaling         # the direction of scaling, and an Etcd's number of members

@@ -18,7 +18,7 @@ func TestEachRuleIsInAListedFolder(t *testing.T) {
 	decode(t, "policy.yaml", &settings)
 	known := append(settings.Folders, Components, "samples")
 	err := fs.WalkDir(os.DirFS("."), ".", func(file string, _ fs.DirEntry, err error) error {
-		if path.Ext(file) == ".yaml" && file != "policy.yaml" && file != "protocols.yaml" && !slices.Contains(known, path.Dir(file)) {
+		if path.Ext(file) == ".yaml" && file != "policy.yaml" && file != "shared.yaml" && !slices.Contains(known, path.Dir(file)) {
 			t.Errorf("%s: move the file into one of the folders that policy.yaml lists, or list its folder there", file)
 		}
 		return err
@@ -51,7 +51,7 @@ func TestExpressionsAreShort(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found %d files, with the error %v", len(files), err)
 	}
-	for _, file := range append(files, "protocols.yaml") {
+	for _, file := range append(files, "shared.yaml") {
 		if strings.HasSuffix(file, "_test.yaml") {
 			continue
 		}

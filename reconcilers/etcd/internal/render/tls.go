@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/member/agent"
 )
 
-// This file works out the TLS that is in effect. cel/rules/protocols.yaml does the same for admission.
+// This file works out the TLS that is in effect. cel/rules/shared.yaml does the same for admission.
 
 // PreparingAnnotation marks a pod whose member has the peer certificate, but listens without TLS.
 const PreparingAnnotation = "quorate.dev/preparing-peer-tls"

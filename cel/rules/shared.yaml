@@ -1,5 +1,7 @@
-# The TLS that an Etcd has, for the rules in the folders of policy.yaml. A spec without tls, clientTLS and peerTLS gets it from the status.
+# Variables for several rules about an Etcd.
 variables:
+# The TLS that the Etcd has. A spec without tls, clientTLS and peerTLS gets it from the status.
+#
 # Whether such a spec means an empty tls. An Etcd that an earlier release has formed has no status.peerTLS at first.
 - name: hasDefaultTLS
   expression: |
@@ -33,3 +35,19 @@ variables:
     self.spec.?etcd.?insecure.orValue(false) || oldSelf == null && (
       self.spec.?storage.?adoptClusterID.hasValue() || self.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
       || self.spec.?etcd.?restoreFrom.hasValue() || self.metadata.?labels[?'velero.io/restore-name'].hasValue())
+
+# The etcd version that the spec asks for. Each version has the form 3.6.16, or is empty.
+- name: askedVersion
+  expression: self.spec.?etcd.?version.orValue('').replace('v', '')
+- name: askedImage
+  expression: self.spec.?etcd.?image.orValue('')
+- name: keepsVersionAndImage
+  expression: |
+    variables.askedVersion == oldSelf.?spec.?etcd.?version.orValue('').replace('v', '')
+    && variables.askedImage == oldSelf.?spec.?etcd.?image.orValue('')
+- name: numbersInTag
+  expression: variables.askedImage.find(':v?[0-9]+[.][0-9]+[.][0-9]+').find('[0-9].*')
+# A date and 0.0.0 are no versions. The controller's counterpart is guard.ReleaseInImage.
+- name: taggedVersion
+  expression: |
+    variables.numbersInTag.matches('^[0-9]{1,3}[.][0-9]{1,3}[.]') && variables.numbersInTag != '0.0.0' ? variables.numbersInTag : ''
