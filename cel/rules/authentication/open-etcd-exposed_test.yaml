@@ -126,3 +126,10 @@ cases:
     status: {clusterID: cdf818194e3a8c32}
   patch: {spec: {networkPolicy: null, etcd: {tls: {peers: true}}}}
   expect: deny
+- name: a status sent along closes no peer port
+  raw: true
+  old:
+    spec: {networkPolicy: {}, etcd: {tls: {}, clientPort: 2379, peerPort: 2380}}
+    status: {clusterID: cdf818194e3a8c32, peerTLS: Switching}
+  patch: {spec: {networkPolicy: null}, status: {peerTLS: Enabled}}
+  expect: deny
