@@ -39,6 +39,11 @@ func (c Change) DryRun(ctx context.Context, kube client.Client) error {
 	return c.send(ctx, client.NewDryRunClient(kube), true)
 }
 
+// Refused returns a change with the same effect that always fails, because of something that admission does not check.
+func (c Change) Refused(why string) Change {
+	return Change{c.Effect, func(context.Context, client.Client, bool) error { return errors.New(why) }}
+}
+
 func patchOf(effect string, changed client.Object, patch client.Patch) Change {
 	return Change{effect, func(ctx context.Context, kube client.Client, _ bool) error {
 		return kube.Patch(ctx, changed.DeepCopyObject().(client.Object), patch)

@@ -83,6 +83,14 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		order.Restore = &v1alpha1.SnapshotChoice{WithoutUndo: r.WithoutUndo}
 	}
 	p.RecoveryPlan = guard.PlanRecovery(e, order)
+	if p.Blocked == "" {
+		if p.Blocked, err = unfinishedBlocker(ctx, kube, e); err != nil || p.Blocked != "" {
+			return p, err
+		}
+	}
+	if p.Blocked == "" && !r.RecoverQuorum && !r.WithoutUndo && !p.mayHaveData() {
+		p.Blocked = "No member has any data left, so no safety snapshot can be taken. To restore without one, pass --without-undo."
+	}
 	hasData := slices.ContainsFunc(e.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State == v1alpha1.DiskLog })
 	if p.Blocked != "" || !r.RecoverQuorum && hasData {
 		p.Instead = e.Status.RecoveryCommand
@@ -165,6 +173,28 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	p.addDeadline(e, r.WriteStopDeadline, from.size)
 	p.OldData = describeOldData(e, p.Order)
 	return p, nil
+}
+
+// unfinishedBlocker names an operation that has not ended. The Etcd's status has it only once the members are stopped.
+// The controller runs one operation at a time, so the plan also works for a user who may not list them.
+func unfinishedBlocker(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd) (string, error) {
+	var all v1alpha1.EtcdOperationList
+	if err := kube.List(ctx, &all, client.InNamespace(e.Namespace)); err != nil && !IsKindUnavailable(err) {
+		return "", fmt.Errorf("list the EtcdOperations: %w", err)
+	}
+	for _, op := range all.Items {
+		if op.Spec.EtcdRef.Name == e.Name && op.Spec.Kind != v1alpha1.OperationRestoreKeys && !op.Ended() && op.DeletionTimestamp.IsZero() {
+			return fmt.Sprintf("EtcdOperation %s is in progress. Wait for it to finish, or delete it.", op.Name), nil
+		}
+	}
+	return "", nil
+}
+
+// mayHaveData reports whether a member that the operation keeps might provide a snapshot.
+func (p *EtcdPlan) mayHaveData() bool {
+	return slices.ContainsFunc(p.Members, func(d v1alpha1.MemberDisk) bool {
+		return d.State != v1alpha1.DiskEmpty && !slices.Contains(p.Abandoned, d.Name)
+	})
 }
 
 const authenticationRisk = "Authentication may be disabled by this restore: the cluster requires it, and the snapshot is not known to. " +

@@ -82,6 +82,23 @@ func (p *EtcdPlan) Operation(now time.Time) (*v1alpha1.EtcdOperation, Change) {
 	}}
 }
 
+// Cancel returns the change that deletes an operation. It is refused once the operation has ended.
+func Cancel(op *v1alpha1.EtcdOperation) Change {
+	effect := "The operation is deleted. Unless it reaches the step Rejoining first, the members continue with their old data."
+	switch {
+	case op.Spec.Kind == v1alpha1.OperationRestoreKeys:
+		effect = "The operation is deleted. The keys that it has already written stay as they are."
+	case op.Status.Step == v1alpha1.RecoveryRejoining:
+		effect = "The operation is deleted, but it has already replaced the data. The new cluster stays."
+	}
+	if op.Ended() {
+		return Change{Effect: "Nothing changes."}.Refused(fmt.Sprintf("The operation has already ended, in the phase %s.", op.Status.Phase))
+	}
+	return Change{effect, func(ctx context.Context, kube client.Client, _ bool) error {
+		return kube.Delete(ctx, op.DeepCopy(), client.Preconditions{UID: &op.UID})
+	}}
+}
+
 // EtcdPhase returns an operation's phase, which is Pending until it has a status.
 func EtcdPhase(op *v1alpha1.EtcdOperation) string {
 	return string(cmp.Or(op.Status.Phase, v1alpha1.PhasePending))

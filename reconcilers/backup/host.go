@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -27,7 +26,6 @@ import (
 type frame interface {
 	health.Conditions
 	AgainWithin(time.Duration)
-	SetConditionStatus(kind string, is metav1.ConditionStatus, reason, message string)
 	WriteStatus(context.Context) error
 	Result(error) (reconcile.Result, error)
 }
@@ -131,7 +129,7 @@ func (h *host) Report(ctx context.Context, out *engine.Outcome) error {
 			return err
 		}
 	}
-	h.reporter().Report(out, func(catalog *backup.Catalog) { h.subject.report(h.frame, catalog) })
+	h.reporter().ReportCycle(out, func(catalog *backup.Catalog) { h.subject.report(h.frame, catalog) })
 	if err := h.SaveStatus(ctx); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func readGauge(t *testing.T, registry prometheus.Gatherer, name string) float64 
 // report returns the conditions after a cycle that has listed a catalog.
 func (w *world) report(catalog backup.Catalog) frame {
 	h := w.r.newHost(w.backup(), &backupState{})
-	h.reporter().Report(&engine.Outcome{Catalog: &catalog}, func(*backup.Catalog) {})
+	h.reporter().ReportCycle(&engine.Outcome{Catalog: &catalog}, func(*backup.Catalog) {})
 	return h.frame
 }
 

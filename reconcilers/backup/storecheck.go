@@ -87,7 +87,7 @@ func (c *storeChecker) check(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if result.Status == metav1.ConditionFalse && result.Reason != last.result.Reason {
-			c.Warn(result.Reason, c.Explain(result.Problem))
+			c.Warn(result.Reason, conditions.Describe(result.Problem))
 		}
 		now := c.clock.Now()
 		last = storeCheck{fingerprint, result, now, last.failures.After(now, result.Status == metav1.ConditionTrue)}
@@ -99,7 +99,7 @@ func (c *storeChecker) check(ctx context.Context) error {
 	if writes {
 		c.backup.BackupStatus().ProbedStore = fingerprint
 	}
-	c.SetConditionStatus(v1alpha1.ConditionRestoreReady, last.result.Status, last.result.Reason, c.Explain(last.result.Problem))
+	c.Report(v1alpha1.ConditionRestoreReady, last.result.Status, last.result.Reason, last.result.Problem)
 	return nil
 }
 
@@ -110,7 +110,9 @@ func (c *storeChecker) withdrawResult() {
 		return
 	}
 	if problem.Reason != v1alpha1.ReasonStoreUnreachable || result.ObservedGeneration != c.backup.GetGeneration() {
-		c.SetConditionStatus(result.Type, metav1.ConditionUnknown, problem.Reason, "Cannot check what a restore needs. "+problem.Text)
+		p := problem.Described()
+		p.Cause = "Cannot check what a restore needs. " + p.Cause
+		c.Report(result.Type, metav1.ConditionUnknown, problem.Reason, conditions.WithMessage(p))
 	}
 }
 
@@ -128,7 +130,7 @@ func (c *storeChecker) lastCheck(fingerprint string) storeCheck {
 	}
 	result := c.Condition(v1alpha1.ConditionRestoreReady)
 	if result != nil && result.Status != metav1.ConditionUnknown && c.backup.BackupStatus().ProbedStore == fingerprint {
-		p := conditions.FindProblem(c.backup.BackupStatus().Problems, result.Message)
+		p := conditions.ProblemOf(c.backup.BackupStatus().Problems, *result)
 		return storeCheck{fingerprint: fingerprint, result: checkResult{result.Status, result.Reason, p}}
 	}
 	return storeCheck{}

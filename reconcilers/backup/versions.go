@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
@@ -91,9 +93,10 @@ func (c *etcdSubject) report(f frame, catalog *backup.Catalog) {
 		}
 	}
 	if len(descriptions) > 0 {
-		f.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, f.Explain(v1alpha1.Problem{
-			Cause: "The members' versions of the data are saved in snapshots.", Detail: strings.Join(descriptions, " "), Steps: steps,
-		}))
+		f.Report(v1alpha1.ConditionVersionsSaved, metav1.ConditionTrue, v1alpha1.ReasonDataDisputed, v1alpha1.Problem{
+			Severity: v1alpha1.SeverityInfo, // The Etcd repeats it as a warning.
+			Cause:    "The members' versions of the data are saved in snapshots.", Detail: strings.Join(descriptions, " "), Steps: steps,
+		})
 	} else {
 		f.RemoveConditions(v1alpha1.ConditionVersionsSaved)
 	}

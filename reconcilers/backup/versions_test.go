@@ -73,7 +73,7 @@ func (w *disputeWorld) wantSnapshotsOf(members ...string) {
 func (w *disputeWorld) savedProblem() v1alpha1.Problem {
 	status := w.get().Status
 	if saved := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionVersionsSaved); saved != nil {
-		return conditions.FindProblem(status.Problems, saved.Message)
+		return conditions.ProblemOf(status.Problems, *saved)
 	}
 	return v1alpha1.Problem{}
 }

@@ -64,8 +64,7 @@ func (c *clusterCycle) quorate() {
 		was = before.Status
 	}
 	is, reason, p := quorum(c.view != nil, c.members(), c.viewErr)
-	message := c.Explain(p)
-	c.SetConditionStatus(v1alpha1.ConditionQuorate, is, reason, message)
+	message := c.Report(v1alpha1.ConditionQuorate, is, reason, p)
 	switch {
 	case is == metav1.ConditionTrue && was != is:
 		c.Inform(v1alpha1.EventQuorate, message)
@@ -105,16 +104,11 @@ func (c *clusterCycle) members() []guard.Member {
 // ready sets the condition Ready.
 func (c *clusterCycle) ready() {
 	is, reason, p := verdict(c.facts())
-	status := metav1.ConditionTrue
 	c.AgainWithin(usual)
-	if !is {
-		status = metav1.ConditionFalse
+	if !is || len(c.audit.Unknown) > 0 {
 		c.AgainWithin(unwell)
 	}
-	if len(c.audit.Unknown) > 0 {
-		c.AgainWithin(unwell)
-	}
-	c.SetConditionStatus(v1alpha1.ConditionReady, status, reason, c.Explain(p))
+	c.Report(v1alpha1.ConditionReady, conditions.StatusOf(is), reason, p)
 	if c.waiting == "" {
 		c.RemoveConditions(v1alpha1.ConditionReconciling)
 		return

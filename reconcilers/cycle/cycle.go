@@ -55,10 +55,8 @@ type Frame[T Object[T]] struct {
 	Again time.Duration
 	// Pending are the events to send once the status is written.
 	Pending []Event
-	// Problems are those that Explain has described.
+	// Problems are those that this reconcile has reported, the newest first.
 	Problems []v1alpha1.Problem
-	// OtherMessages, if it is set, returns the status's messages outside its conditions. status.problems has their parts too.
-	OtherMessages func() []string
 	// Parent, if it is set, gets a copy of each event.
 	Parent client.Object
 
@@ -192,43 +190,29 @@ func (f *Frame[T]) Condition(kind string) *metav1.Condition {
 	return meta.FindStatusCondition(*f.conditions(), kind)
 }
 
-// SetCondition sets a condition to True or False.
+// SetCondition sets a condition to True or False, with a message that has no parts.
 func (f *Frame[T]) SetCondition(kind string, is bool, reason, message string) {
-	value := metav1.ConditionFalse
-	if is {
-		value = metav1.ConditionTrue
+	f.Report(kind, conditions.StatusOf(is), reason, conditions.Plain(message))
+}
+
+// Report sets a condition to any status, and returns its message. It joins the problem's parts unless the problem has a message.
+// status.problems gets the problem, whose ID and severity default to those of the condition.
+func (f *Frame[T]) Report(kind string, is metav1.ConditionStatus, reason string, p v1alpha1.Problem) string {
+	if p.Message == "" {
+		p = conditions.WithMessage(p)
 	}
-	f.SetConditionStatus(kind, value, reason, message)
-}
-
-// SetConditionStatus sets a condition to any status, including Unknown.
-func (f *Frame[T]) SetConditionStatus(kind string, is metav1.ConditionStatus, reason, message string) {
-	conditions.Set(f.conditions(), metav1.Condition{
-		Type: kind, Status: is, Reason: reason, Message: conditions.WithoutRPC(message), ObservedGeneration: f.object.GetGeneration(),
+	c := metav1.Condition{
+		Type: kind, Status: is, Reason: reason, Message: p.Message, ObservedGeneration: f.object.GetGeneration(),
 		LastTransitionTime: metav1.NewTime(f.options.Clock.Now()).Rfc3339Copy(),
-	})
-}
-
-// Explain returns the message of a problem. status.problems gets the problem's parts if the status has that message.
-func (f *Frame[T]) Explain(p v1alpha1.Problem) string {
-	p = conditions.WithMessage(p)
-	f.Problems = append(f.Problems, p)
+	}
+	conditions.Set(f.conditions(), c)
+	p.Conditions = []string{kind}
+	f.Problems = slices.Insert(f.Problems, 0, conditions.ProblemOf([]v1alpha1.Problem{p}, c))
 	return p.Message
 }
 
-// ExplainWith is Explain for a cause whose detail is a finished message. That may end with a command, so it gets no period.
-func (f *Frame[T]) ExplainWith(cause, message string) string {
-	lead := conditions.Lead(cause)
-	message = conditions.Cut(conditions.WithoutRPC(message), conditions.MaxMessage-len(lead))
-	f.Problems = append(f.Problems, v1alpha1.Problem{Message: lead + message, Cause: cause, Detail: message})
-	return lead + message
-}
-
-// Repeat is Explain for a message that another object reports with the given problems.
-func (f *Frame[T]) Repeat(problems []v1alpha1.Problem, message string) string {
-	f.Problems = append(f.Problems, conditions.FindProblem(problems, message))
-	return message
-}
+// maxProblems and maxSteps are the most that status.problems, and one of its entries, can hold.
+const maxProblems, maxSteps = 16, 32
 
 // ListProblems sets status.problems, if the kind has that field. WriteStatus calls it. A condition may be that of an earlier reconcile.
 func (f *Frame[T]) ListProblems() {
@@ -236,12 +220,11 @@ func (f *Frame[T]) ListProblems() {
 	if !field.IsValid() || field.Type() != reflect.TypeOf(f.Problems) {
 		return
 	}
-	var others []string
-	if f.OtherMessages != nil {
-		others = f.OtherMessages()
-	}
 	listed := field.Addr().Interface().(*[]v1alpha1.Problem)
-	*listed = conditions.ListProblems(slices.Concat(f.Problems, *listed), *f.conditions(), others...)
+	etcd, _ := status(f.object).Addr().Interface().(*v1alpha1.EtcdStatus)
+	all := conditions.Problems(slices.Concat(f.Problems, *listed), *f.conditions(), etcd)
+	all = slices.DeleteFunc(all, func(p v1alpha1.Problem) bool { return len(p.Steps) > maxSteps })
+	*listed = all[:min(len(all), maxProblems)]
 }
 
 // RemoveConditions removes conditions from the status.

@@ -275,7 +275,7 @@ func TestWhenALostMemberIsReplaced(t *testing.T) {
 		"no member during a dispute":         {given(copied, inDispute, lastUnlisted), "data, delete PVC"},
 	}.check(t, func(_ *life, f *features) string {
 		noError(t, f.membership.ReplaceLostMembers(t.Context()))
-		return regexp.MustCompile("(data,|Do not) delete PVC|skip-protection").FindString(f.membership.Out.Failures[0].Text)
+		return regexp.MustCompile("(data,|Do not) delete PVC|skip-protection").FindString(f.membership.Out.Failures[0].Message)
 	})
 }
 

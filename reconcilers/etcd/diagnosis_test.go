@@ -10,6 +10,10 @@ import (
 	"encoding/pem"
 	"fmt"
 	"math/big"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,6 +27,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/dial"
@@ -131,6 +136,10 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 				t.Error("status.problems is empty")
 			}
 			checkProblems(t, e, "kubectl ")
+			if meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionVotersAtRisk) != nil {
+				t.Errorf("the status blames the voters or the version: %s", edits.Says(e.Status))
+			}
+			pinDiagnosis(t, e)
 			whole, err := json.Marshal(e.Status)
 			noError(t, err)
 			shown := string(whole) + "\n" + strings.Join(l.story, "\n")
@@ -164,7 +173,44 @@ func TestOtherFailuresReachTheirFirstStep(t *testing.T) {
 			harm(l)
 			l.reconcileOnly(1)
 			checkProblems(t, l.etcd(), "kubectl ", says)
+			pinDiagnosis(t, l.etcd())
 		})
+	}
+}
+
+// pinDiagnosis compares what an Etcd reports with a file, from which the console's tests build their pages.
+func pinDiagnosis(t *testing.T, e *v1alpha1.Etcd) {
+	t.Helper()
+	s := e.Status.DeepCopy()
+	s.LastOperation.RunID = ""
+	got, err := yaml.Marshal(v1alpha1.EtcdStatus{
+		ClusterID: s.ClusterID, Conditions: s.Conditions, Problems: s.Problems, LastErrors: s.LastErrors, LastOperation: s.LastOperation,
+	})
+	noError(t, err)
+	name := strings.Join(regexp.MustCompile(`[a-z]+`).FindAllString(strings.ToLower(path.Base(t.Name())), -1), "-")
+	file := filepath.Join("testdata", "diagnoses", name+".yaml")
+	if *update {
+		noError(t, os.WriteFile(file, got, 0o644))
+	}
+	if want, err := os.ReadFile(file); err != nil || string(got) != string(want) {
+		t.Errorf("the status differs from %s (%v). If you intend that, run this test with -update:\n%s", file, err, got)
+	}
+}
+
+func TestRequestedWorkIsNoProblem(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	l.nodes = 5
+	for _, replicas := range []int32{5, 3, 0, 3} {
+		l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = &replicas })
+		for range waits {
+			l.pass()
+			for _, p := range report.SummarizeEtcd(l.etcd(), &report.Inventory{}).Problems {
+				t.Fatalf("on the way to %d members, %s is a problem: %s", replicas, p.ID, p.Message)
+			}
+		}
+		if got := l.etcd().Status; got.Replicas != replicas || got.LastOperation.State != v1alpha1.StateSucceeded {
+			t.Fatalf("the Etcd has not reached %d members: %s", replicas, edits.Says(got))
+		}
 	}
 }
 

@@ -76,7 +76,7 @@ func TestDisksAreReportedWithoutQuorum(t *testing.T) {
 		"(1) A recovery needs the pods of main-0 to run, and their agents to be reachable on port 8081. " +
 		"(2) As a last resort, recover from the surviving members. Run this command, " +
 		"which shows its plan first: quorate restore etcd main -n plant --recover-quorum --override --follow"
-	if got := f.out.Failures[0].Text; got != message {
+	if got := f.out.Failures[0].Message; got != message {
 		t.Errorf("got %q, want %q", got, message)
 	}
 }

@@ -110,7 +110,6 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	s, m := r.newObserved(e), r.memoryOf(e)
 	s.Space = &m.maintenance.SpaceNotes
 	out := &state.Outcome{Frame: cycle.New(e, r.frameOptions(log)), Status: &e.Status, Log: log, Metrics: r.collectors()}
-	out.OtherMessages = out.Messages
 
 	etcd := r.newRemote(s, &m.remote)
 	observer := &observe.Observer{State: s, Out: out, Memory: &m.observe, Cache: r.cache(), Live: r.Live, Remote: etcd}

@@ -18,7 +18,7 @@ func skippedDuring(t *testing.T, holder string) (skipped []string) {
 		steps[i].do = func(context.Context) error {
 			ran[s.name] = true
 			if s.name == holder {
-				f.out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "")
+				f.out.HoldChanges(v1alpha1.ReasonTakingSnapshot, v1alpha1.Problem{})
 			}
 			return nil
 		}

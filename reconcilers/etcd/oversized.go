@@ -18,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // oversizedTurn admits one oversized Etcd at a time into the manager's memory.
@@ -55,7 +54,7 @@ func (r *Reconciler) reconcileUnlessOversized(parent context.Context, request re
 	if e == nil || !isDeleted && !kube.MayBeOversized(e) { // The manager's reader repeats a refusal for a while, even for a recreated Etcd.
 		return result, errors.Join(refusal, err)
 	}
-	failure := state.Failure{Code: v1alpha1.ErrTooLarge, Text: describeOversized(e)}
+	failure := v1alpha1.Problem{Code: v1alpha1.ErrTooLarge, Cause: describeOversized(e)}
 	e.Labels, e.ManagedFields = nil, nil // No patch changes them, and the object is copied for each.
 	if !isDeleted {
 		return result, errors.Join(refusal, r.newFeatures(e).reportFailure(ctx, failure))

@@ -261,7 +261,7 @@ func (f *features) statusSteps() cycle.Steps {
 }
 
 // reportFailure ends a reconcile that has failed. It reports overrides too, because people set them when an Etcd is in trouble.
-func (f *features) reportFailure(ctx context.Context, failure state.Failure) error {
+func (f *features) reportFailure(ctx context.Context, failure v1alpha1.Problem) error {
 	return cycle.Steps{
 		{"report failure", func(ctx context.Context) error { return f.status.ReportFailure(ctx, failure) }},
 		{"record overrides", f.overrides.Record},

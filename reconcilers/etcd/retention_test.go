@@ -17,7 +17,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // survivor is an Etcd without a quorum whose member main-0 has a Terminating PVC.
@@ -57,7 +56,7 @@ func (s *survivor) step() (*corev1.PersistentVolume, *corev1.PersistentVolumeCla
 	volume := &corev1.PersistentVolume{}
 	s.must(errors.Join(observe.ReadPods(ctx, s.api, f.state), f.volumes.RetainVolumes(ctx), f.out.WriteStatus(ctx),
 		observe.ReadPods(ctx, s.api, f.state), s.api.Get(ctx, client.ObjectKey{Name: "disk"}, volume)))
-	if i := slices.IndexFunc(f.out.Failures, func(f state.Failure) bool { return f.Code != v1alpha1.ErrVolumeTerminating }); i >= 0 {
+	if i := slices.IndexFunc(f.out.Failures, func(f v1alpha1.Problem) bool { return f.Code != v1alpha1.ErrVolumeTerminating }); i >= 0 {
 		s.t.Fatal(f.out.Failures[i])
 	}
 	return volume, f.state.PVC(0)

@@ -148,7 +148,7 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 				want = []string{c.message}
 			}
 			for _, failure := range f.out.Failures {
-				texts = append(texts, failure.Text)
+				texts = append(texts, failure.Message)
 			}
 			if got := f.out.Condition(v1alpha1.ConditionQuorate).Message; got != c.message || !slices.Equal(texts, want) {
 				t.Errorf("got %q and errors %q\nwant %q and %q", got, texts, c.message, want)

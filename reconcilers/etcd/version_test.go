@@ -78,7 +78,7 @@ func TestALiveClusterKeepsItsImage(t *testing.T) {
 		got := desired.Params(f.state, f.out).EtcdImage
 		failure := ""
 		if len(f.out.Failures) > 0 {
-			failure = f.out.Failures[0].Text
+			failure = f.out.Failures[0].Message
 		}
 		if got != want || failure != tt.failure {
 			t.Errorf("%s to %s: image %s, %q; want %s, %q", tt.member, tt.asked, got, failure, want, tt.failure)

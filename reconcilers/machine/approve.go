@@ -56,7 +56,7 @@ func (a *approver) approve(ctx context.Context) error {
 		return nil
 	}
 	a.out.memory.approved = true
-	a.out.setRemoval(true, v1alpha1.ReasonRemovalApproved, "All checks passed. The machine can be removed.")
+	a.out.setRemoval(true, v1alpha1.ReasonRemovalApproved, conditions.Plain("All checks passed. The machine can be removed."))
 	return a.out.WriteStatus(ctx)
 }
 
@@ -92,7 +92,7 @@ func isMemberRemoved(s *observed) bool {
 // requireAllowed stalls unless the machine may be removed now.
 func (a *approver) requireAllowed(ctx context.Context) error {
 	refusal, err := a.refusal(ctx)
-	if err != nil || refusal == "" {
+	if err != nil || refusal.Cause == "" {
 		return err
 	}
 	return a.out.stall(ctx, v1alpha1.ReasonRemovalRefused, refusal)
@@ -100,30 +100,30 @@ func (a *approver) requireAllowed(ctx context.Context) error {
 
 const refusedByRules = "The admission rules refuse the removal."
 
-// refusal returns why the machine may not be removed now, or "" if it may.
-func (a *approver) refusal(ctx context.Context) (string, error) {
+// refusal returns why the machine may not be removed now, or zero if it may.
+func (a *approver) refusal(ctx context.Context) (none v1alpha1.Problem, _ error) {
 	s := a.state
 	verdict, err := a.evaluateRules(ctx)
 	if text := refusalOf(verdict); err == nil && text != "" {
-		return a.out.ExplainWith(refusedByRules, text), nil
+		return conditions.Quote(refusedByRules, text), nil
 	}
 	if err != nil || !s.isControlPlane() || s.view == nil {
-		return "", err
+		return none, err
 	}
 	target, removal, listed := s.target()
 	if listed && !s.self().Has(target) {
-		return a.out.Explain(v1alpha1.Problem{
+		return v1alpha1.Problem{
 			Cause: fmt.Sprintf("etcd member %s at %s has the machine's name, but cannot be identified as this machine.",
 				target.Label(), strings.Join(target.PeerURLs, ", ")),
 			Steps: conditions.Do("If it is this machine, set spec.endpoint to that IP address. " +
 				"Otherwise, set spec.hostname to this machine's actual hostname"),
-		}), nil
+		}, nil
 	}
 	if listed && !removal.Safe {
 		cause := fmt.Sprintf("Cannot remove etcd member %s of machine %s", target.Label(), s.machine.Name)
-		return a.out.Explain(v1alpha1.Problem{Cause: cause, Detail: removal.Why}), nil
+		return v1alpha1.Problem{Cause: cause, Detail: removal.Why}, nil
 	}
-	return "", nil
+	return none, nil
 }
 
 func refusalOf(v cel.Verdict) string {

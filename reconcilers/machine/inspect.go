@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -39,8 +40,8 @@ func (i *inspector) addFinalizer(ctx context.Context) error {
 // inspect records what the machine reports, and sets Ready. If it does not respond, the records stay.
 func (i *inspector) inspect(ctx context.Context) error {
 	i.state.machine.Status.ClusterEndpoint = "" // An old value of a dead machine would block deletions for ever.
-	if reason, message := i.firstProblem(ctx); reason != "" {
-		i.out.SetCondition(v1alpha1.ConditionReady, false, reason, message)
+	if reason, p := i.firstProblem(ctx); reason != "" {
+		i.out.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, reason, p)
 		i.out.Again = blocked
 		return nil
 	}
@@ -53,31 +54,32 @@ func (i *inspector) inspect(ctx context.Context) error {
 	return nil
 }
 
-// firstProblem returns why the machine is not Ready, or empty strings if it is.
-func (i *inspector) firstProblem(ctx context.Context) (reason, message string) {
+// firstProblem returns why the machine is not Ready, or an empty reason if it is.
+func (i *inspector) firstProblem(ctx context.Context) (reason string, p v1alpha1.Problem) {
 	s := i.state
 	switch {
 	case !s.machine.Spec.Approved:
-		return v1alpha1.ReasonNotApproved, "The machine is not approved. Set spec.approved to true."
+		return v1alpha1.ReasonNotApproved, conditions.Plain("The machine is not approved. Set spec.approved to true.")
 	case s.cluster == nil:
-		return v1alpha1.ReasonClusterNotFound, fmt.Sprintf("TalosCluster %s does not exist in this namespace. Create it, or delete this TalosMachine.", s.machine.Spec.ClusterRef.Name)
+		return v1alpha1.ReasonClusterNotFound, conditions.Plain(fmt.Sprintf(
+			"TalosCluster %s does not exist in this namespace. Create it, or delete this TalosMachine.", s.machine.Spec.ClusterRef.Name))
 	}
 	if s.bundle, s.bundleErr = i.plane.Bundle(ctx, s.cluster); s.bundleErr != nil {
-		return v1alpha1.ReasonBundleUnusable, i.out.explainError("Cannot connect to the machine", s.bundleErr)
+		return v1alpha1.ReasonBundleUnusable, errorProblem("Cannot connect to the machine", s.bundleErr)
 	}
-	reason, message = i.inspectAt(ctx, s.machine)
+	reason, p = i.inspectAt(ctx, s.machine)
 	// A machine that does not respond at its last address may have moved to its endpoint.
 	moved := s.machine.DeepCopy()
 	moved.Status.Address = ""
 	if reason == v1alpha1.ReasonMachineUnreachable && controlplane.Address(moved) != controlplane.Address(s.machine) {
 		return i.inspectAt(ctx, moved)
 	}
-	return reason, message
+	return reason, p
 }
 
 // inspectAt records the machine's address, Node and etcd member, and returns the first problem.
-func (i *inspector) inspectAt(ctx context.Context, at *v1alpha1.TalosMachine) (reason, message string) {
-	var nodeProblem, memberProblem string
+func (i *inspector) inspectAt(ctx context.Context, at *v1alpha1.TalosMachine) (reason string, p v1alpha1.Problem) {
+	var nodeProblem, memberProblem v1alpha1.Problem
 	err := withVerifiedNode(ctx, i.dial, i.state.bundle, at, func(node Node) error {
 		self := traitsOf(i.state.machine)
 		if err := readIdentity(ctx, i.out.log, node, &self); err != nil {
@@ -95,15 +97,15 @@ func (i *inspector) inspectAt(ctx context.Context, at *v1alpha1.TalosMachine) (r
 	})
 	switch {
 	case errors.Is(err, talos.ErrOtherCluster):
-		return v1alpha1.ReasonOtherCluster, i.out.explainError("The machine belongs to another cluster", err)
+		return v1alpha1.ReasonOtherCluster, errorProblem("The machine belongs to another cluster", err)
 	case err != nil:
-		return v1alpha1.ReasonMachineUnreachable, i.out.explainError("The Talos API is unreachable", err)
-	case memberProblem != "":
+		return v1alpha1.ReasonMachineUnreachable, errorProblem("The Talos API is unreachable", err)
+	case memberProblem.Cause != "":
 		return v1alpha1.ReasonMemberUnhealthy, memberProblem
-	case nodeProblem != "":
+	case nodeProblem.Cause != "":
 		return v1alpha1.ReasonNodeNotReady, nodeProblem
 	}
-	return "", ""
+	return "", p
 }
 
 // endpointResolver is an optional part of Node, which cannot grow because other programs implement it.
@@ -135,28 +137,28 @@ func (i *inspector) recordEtcdAddress(ctx context.Context, node Node) {
 }
 
 // recordMember records the member while it is healthy, so that it can be identified when the machine
-// no longer responds. It returns what is wrong with the member, or "".
-func (i *inspector) recordMember(ctx context.Context, node Node) string {
+// no longer responds. It returns what is wrong with the member, or zero.
+func (i *inspector) recordMember(ctx context.Context, node Node) v1alpha1.Problem {
 	id, err := node.MemberID(ctx)
 	if errors.Is(err, talos.ErrNotFound) {
-		return "Talos reports no etcd member on this machine. etcd is unhealthy or has not joined the cluster yet."
+		return conditions.Plain("Talos reports no etcd member on this machine. etcd is unhealthy or has not joined the cluster yet.")
 	}
 	if err != nil {
-		return i.out.explainError("Cannot read the etcd member's ID", err)
+		return errorProblem("Cannot read the etcd member's ID", err)
 	}
 	members, err := node.Members(ctx)
 	if err != nil {
-		return i.out.explainError("Cannot list the etcd members", err)
+		return errorProblem("Cannot list the etcd members", err)
 	}
 	own := slices.IndexFunc(members, func(m talos.Member) bool { return m.ID == id })
 	if own < 0 {
-		return fmt.Sprintf("The machine reports etcd member ID %x, which is not in the member list.", id)
+		return conditions.Plain(fmt.Sprintf("The machine reports etcd member ID %x, which is not in the member list.", id))
 	}
 	i.state.machine.Status.EtcdMember = recordOf(members[own])
 	if members[own].Learner {
-		return "The machine's etcd member is still a learner: it replicates the log but cannot vote yet."
+		return conditions.Plain("The machine's etcd member is still a learner: it replicates the log but cannot vote yet.")
 	}
-	return ""
+	return v1alpha1.Problem{}
 }
 
 // maxPeerURLs is what the API allows.
@@ -171,34 +173,34 @@ func recordOf(m talos.Member) *v1alpha1.MachineEtcdMember {
 }
 
 // recordNode records the Node's name, and its system UUID once the Node is verified to be the machine.
-// It returns what is wrong with the Node, or "".
-func (i *inspector) recordNode(ctx context.Context, self traits) string {
+// It returns what is wrong with the Node, or zero.
+func (i *inspector) recordNode(ctx context.Context, self traits) v1alpha1.Problem {
 	s := &i.state.machine.Status
 	if s.NodeName != self.reported {
 		s.NodeName, s.NodeSystemUUID = self.reported, ""
 	}
 	if _, err := i.resolver.selectAPI(); err != nil {
-		return i.out.explainError("Cannot read the Node", err)
+		return errorProblem("Cannot read the Node", err)
 	}
 	node := &corev1.Node{}
 	err := i.state.kubernetes.Reader.Get(ctx, types.NamespacedName{Name: self.reported}, node)
 	switch {
 	case apierrors.IsNotFound(err):
-		return fmt.Sprintf("The machine reports the Node name %s, but no such Node exists.", self.reported)
+		return conditions.Plain(fmt.Sprintf("The machine reports the Node name %s, but no such Node exists.", self.reported))
 	case err != nil:
-		return i.out.explainError("Cannot read the Node", err)
+		return errorProblem("Cannot read the Node", err)
 	case !self.proves(node):
 		s.NodeSystemUUID = ""
-		return i.out.Explain(v1alpha1.Problem{
+		return v1alpha1.Problem{
 			Cause:  "Node " + node.Name + " has the machine's name but is a different machine",
 			Detail: fmt.Sprintf("the Node has %s, and the machine is at %s", addressesOf(node), self.whereabouts()),
-		})
+		}
 	}
 	s.NodeSystemUUID = strings.ToLower(node.Status.NodeInfo.SystemUUID)
 	if !drain.NodeReady(node) {
-		return fmt.Sprintf("Node %s is not Ready.", node.Name)
+		return conditions.Plain(fmt.Sprintf("Node %s is not Ready.", node.Name))
 	}
-	return ""
+	return v1alpha1.Problem{}
 }
 
 func (i *inspector) writeStatus(ctx context.Context) error {
@@ -232,7 +234,7 @@ func (i *inspector) recordReboot(ctx context.Context, node Node) {
 	case err != nil:
 		i.out.log.V(1).Info("failed to check whether the machine requires a reboot", "why", err.Error())
 	case staged:
-		i.out.SetCondition(v1alpha1.ConditionRebootRequired, true, v1alpha1.ReasonConfigurationStaged, i.out.Explain(stagedProblem))
+		i.out.Report(v1alpha1.ConditionRebootRequired, metav1.ConditionTrue, v1alpha1.ReasonConfigurationStaged, stagedProblem)
 	default:
 		i.out.RemoveConditions(v1alpha1.ConditionRebootRequired)
 	}

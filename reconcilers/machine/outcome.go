@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -53,40 +55,40 @@ func (o *outcome) removalReason() string {
 }
 
 // setRemoval sets the condition Removal, and with it either Reconciling or Stalled.
-func (o *outcome) setRemoval(progressing bool, reason, message string) {
+func (o *outcome) setRemoval(progressing bool, reason string, p v1alpha1.Problem) {
 	if eventType, ok := eventTypes[reason]; ok && o.removalReason() != reason {
-		o.Record(eventType, reason, message)
+		o.Record(eventType, reason, cmp.Or(p.Message, conditions.Describe(p)))
 	}
 	set, unset := v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling
 	if progressing {
 		set, unset = unset, set
 	}
-	o.SetCondition(v1alpha1.ConditionRemoval, progressing, reason, message)
-	o.SetCondition(set, true, reason, message)
+	o.Report(v1alpha1.ConditionRemoval, conditions.StatusOf(progressing), reason, p)
+	o.Report(set, metav1.ConditionTrue, reason, p)
 	o.RemoveConditions(unset)
 }
 
 // wait reports what the removal waits for, and ends the reconcile. It keeps the lock.
 func (o *outcome) wait(ctx context.Context, again time.Duration, reason, message string) error {
-	o.setRemoval(true, reason, message)
+	o.setRemoval(true, reason, conditions.Plain(message))
 	return o.end(ctx, again)
 }
 
 // stall reports what prevents the removal, releases the lock, and ends the reconcile.
-func (o *outcome) stall(ctx context.Context, reason, message string) error {
-	o.setRemoval(false, reason, message)
+func (o *outcome) stall(ctx context.Context, reason string, p v1alpha1.Problem) error {
+	o.setRemoval(false, reason, p)
 	o.releaseLock(ctx)
 	return o.end(ctx, blocked)
 }
 
 // fail stalls because the etcd member cannot be removed.
 func (o *outcome) fail(ctx context.Context, p v1alpha1.Problem) error {
-	return o.stall(ctx, v1alpha1.ReasonEtcdMemberRemovalFailed, o.Explain(p))
+	return o.stall(ctx, v1alpha1.ReasonEtcdMemberRemovalFailed, p)
 }
 
-// explainError returns the message of a problem whose detail is an error. Talos' errors end with their remedy.
-func (o *outcome) explainError(cause string, err error) string {
-	return o.Explain(v1alpha1.Problem{Cause: cause, Detail: conditions.OneLine(err)})
+// errorProblem returns a problem whose detail is an error. Talos' errors end with their remedy.
+func errorProblem(cause string, err error) v1alpha1.Problem {
+	return v1alpha1.Problem{Cause: cause, Detail: conditions.OneLine(err)}
 }
 
 // reportRefusal turns a refused destructive call into conditions. It returns any other error unchanged.
@@ -96,7 +98,7 @@ func (o *outcome) reportRefusal(ctx context.Context, err error) error {
 	case !ok || refusal.Reason == "":
 		return err
 	case refusal.Reason == v1alpha1.ReasonHeldByRestore:
-		return o.stall(ctx, refusal.Reason, refusal.Error())
+		return o.stall(ctx, refusal.Reason, conditions.Plain(refusal.Error()))
 	case refusal.Reason == v1alpha1.ReasonLockHeld:
 		o.memory.hold = nil
 		return o.wait(ctx, busy, refusal.Reason, fmt.Sprintf("Waiting to reacquire the cluster's lock: %s.", conditions.OneLine(refusal)))

@@ -40,8 +40,8 @@ func TestAdmissionAndReconcilerAgree(t *testing.T) {
 		if err != nil {
 			t.Fatalf("world %d: %v\n%s", i, err, w)
 		}
-		if (admitted == "") != (reconciled == "") || admitted != "" && refusedByRules+" "+admitted != reconciled {
-			t.Fatalf("world %d:\nadmission:  %q\nreconciler: %q\n%s", i, admitted, reconciled, w)
+		if (admitted == "") != (reconciled.Cause == "") || admitted != "" && refusedByRules+" "+admitted != reconciled.Message {
+			t.Fatalf("world %d:\nadmission:  %q\nreconciler: %q\n%s", i, admitted, reconciled.Cause, w)
 		}
 		verdicts[ruleOf(admitted)]++
 	}

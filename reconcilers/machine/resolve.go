@@ -147,6 +147,6 @@ func readIdentity(ctx context.Context, log logr.Logger, node Node, t *traits) er
 }
 
 func (r *resolver) unresolved(ctx context.Context, why string) error {
-	message := r.out.Explain(v1alpha1.Problem{Cause: "Cannot identify the machine's Node", Detail: why})
-	return r.out.stall(ctx, v1alpha1.ReasonNodeNameUnresolved, message)
+	p := v1alpha1.Problem{Cause: "Cannot identify the machine's Node", Detail: why}
+	return r.out.stall(ctx, v1alpha1.ReasonNodeNameUnresolved, p)
 }

@@ -38,14 +38,14 @@ func (i *inspector) recordVoters(ctx context.Context, node Node) {
 			i.out.Warn(v1alpha1.ReasonWrongVoters, conditions.Describe(p)+" The condition WrongVoters has the remedy.")
 		}
 		p.Steps = wrongVotersRemedy(controlplane.Address(i.state.machine))
-		i.out.SetCondition(v1alpha1.ConditionWrongVoters, true, v1alpha1.ReasonWrongVoters, i.out.Explain(p))
+		i.out.Report(v1alpha1.ConditionWrongVoters, metav1.ConditionTrue, v1alpha1.ReasonWrongVoters, p)
 	case err != nil && wereWrong:
 		i.out.log.V(1).Info("failed to check the voters", "why", err.Error())
 	case err == nil, errors.Is(err, talos.ErrNotFound):
 		i.out.RemoveConditions(v1alpha1.ConditionWrongVoters)
 	default:
-		message := i.out.explainError("Cannot check etcd's voters", err)
-		i.out.SetConditionStatus(v1alpha1.ConditionWrongVoters, metav1.ConditionUnknown, v1alpha1.ReasonVotersUnchecked, message)
+		p := errorProblem("Cannot check etcd's voters", err)
+		i.out.Report(v1alpha1.ConditionWrongVoters, metav1.ConditionUnknown, v1alpha1.ReasonVotersUnchecked, p)
 	}
 }
 

@@ -79,7 +79,7 @@ func (c *restoreCycle) stayPaused(ctx context.Context) error {
 	c.out.copyMarker(c.marker)
 	const cause = "The restore is paused."
 	if !c.marker.Done { // The job's failure has its own remedy, which may be to give up, and ends with a command.
-		return c.out.pause(ctx, c.out.ExplainWith(cause, c.marker.Failure))
+		return c.out.pause(ctx, conditions.Quote(cause, c.marker.Failure))
 	}
 	release := shell.Command("quorate", "operation", "release", "talosoperation/"+c.op.Name, "-n", c.op.Namespace)
 	resume := conditions.Run("Fix the cause, then resume the restore", release)
@@ -106,10 +106,10 @@ const (
 	finishOffline  = "To finish the restore without Kubernetes, run"
 )
 
-// explainStop returns the message for a restore that cannot continue here. Its last step is the offline restore.
-func (c *restoreCycle) explainStop(cause, detail string, steps ...v1alpha1.ProblemStep) string {
+// explainStop returns the problem of a restore that cannot continue here. Its last step is the offline restore.
+func (c *restoreCycle) explainStop(cause, detail string, steps ...v1alpha1.ProblemStep) v1alpha1.Problem {
 	steps = append(steps, conditions.Run(finishOffline, c.offlineCommand())...)
-	return c.out.Explain(v1alpha1.Problem{Cause: cause, Detail: detail, Steps: steps})
+	return v1alpha1.Problem{Cause: cause, Detail: detail, Steps: steps}
 }
 
 // offlineCommand names the snapshot of the marker, because a restore that has a marker accepts no other.

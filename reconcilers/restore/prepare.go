@@ -22,7 +22,7 @@ func (c *restoreCycle) prepare(ctx context.Context) error {
 		return c.out.pauseUnchanged(ctx, c.missing())
 	}
 	if guard.HasCompleted(c.cluster.Status.CompletedOperations, c.op.Name, c.op.Spec) {
-		return c.out.pause(ctx, c.out.Explain(v1alpha1.Problem{Cause: "Nothing was changed.", Detail: guard.AlreadyCompleted}))
+		return c.out.pause(ctx, v1alpha1.Problem{Cause: "Nothing was changed.", Detail: guard.AlreadyCompleted})
 	}
 	if c.markerErr != nil {
 		return c.out.pauseUnchanged(ctx, sentence(c.markerErr))

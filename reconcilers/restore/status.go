@@ -39,26 +39,26 @@ func (s *status) endCycle(ctx context.Context, again time.Duration) error {
 // setProgress writes into the status what is being done or waited for.
 func (s *status) setProgress(reason, message string) {
 	s.restoring().Message = conditions.Cut(message, conditions.MaxMessage)
-	s.SetCondition(v1alpha1.ConditionReady, false, reason, message)
+	s.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, reason, v1alpha1.Problem{Severity: v1alpha1.SeverityInfo, Cause: message})
 	s.SetCondition(v1alpha1.ConditionReconciling, true, reason, message)
 	s.RemoveConditions(v1alpha1.ConditionStalled)
 }
 
 // setStalled writes into the status what stands in the way.
-func (s *status) setStalled(reason, message string) {
-	s.restoring().Message = conditions.Cut(message, conditions.MaxMessage)
-	s.SetCondition(v1alpha1.ConditionReady, false, reason, message)
-	s.SetCondition(v1alpha1.ConditionStalled, true, reason, message)
+func (s *status) setStalled(reason string, p v1alpha1.Problem) {
+	s.restoring().Message = s.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, reason, p)
+	s.Report(v1alpha1.ConditionStalled, metav1.ConditionTrue, reason, p)
 	s.RemoveConditions(v1alpha1.ConditionReconciling)
 }
 
 // pause stops the operation for good, or until a person has it go on.
-func (s *status) pause(ctx context.Context, why string) error {
+func (s *status) pause(ctx context.Context, p v1alpha1.Problem) error {
+	s.setStalled(v1alpha1.ReasonRestorePaused, p)
+	why := s.restoring().Message
 	if s.Stored.Status.Phase != v1alpha1.PhasePaused {
 		s.Warn(v1alpha1.ReasonRestorePaused, why)
 	}
-	s.op.Status.Phase, s.op.Status.FailureReason = v1alpha1.PhasePaused, conditions.Cut(why, conditions.MaxMessage)
-	s.setStalled(v1alpha1.ReasonRestorePaused, why)
+	s.op.Status.Phase, s.op.Status.FailureReason = v1alpha1.PhasePaused, why
 	return s.endCycle(ctx, blocked)
 }
 
@@ -66,7 +66,7 @@ func (s *status) pause(ctx context.Context, why string) error {
 // command that does it all the same.
 func (s *status) pauseUnchanged(ctx context.Context, why string) error {
 	const cause = "Nothing was changed. Fix the following problem, then delete this operation and request the restore again."
-	return s.pause(ctx, s.ExplainWith(cause, why))
+	return s.pause(ctx, conditions.Quote(cause, why))
 }
 
 // progressWriter writes what is being prepared into the status. That it cannot be written stops

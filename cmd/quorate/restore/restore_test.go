@@ -68,6 +68,10 @@ func etcdAPI(name string, created chan<- v1alpha1.EtcdOperationSpec) http.Handle
 			_, _ = io.WriteString(w, `{"kind":"EtcdBackupList","apiVersion":"quorate.dev/v1alpha1","items":[{"metadata":{"name":"nightly"},"spec":{"etcdRef":{"name":"`+name+`"}},
 				"status":{"snapshots":[{"name":"`+lostSnapshot+`","time":"2030-01-02T15:04:05Z"}]}}]}`)
 		case "etcdoperations":
+			if r.Method == http.MethodGet {
+				_ = json.NewEncoder(w).Encode(v1alpha1.EtcdOperationList{})
+				return
+			}
 			var op v1alpha1.EtcdOperation
 			_ = json.NewDecoder(r.Body).Decode(&op)
 			if !r.URL.Query().Has("dryRun") {

@@ -41,19 +41,21 @@ func TestProblemHasNumberedSteps(t *testing.T) {
 		Cause: "No quorum.", Detail: strings.Repeat("No node fits. ", 20), Risk: "All writes fail.",
 		Steps: []v1alpha1.ProblemStep{{Text: "Add nodes\x1b[2J"}, {Text: "Or recover", Command: "quorate restore etcd orders\x1b[2J"}},
 	})
-	e.Status.Problems, e.Status.LastErrors = []v1alpha1.Problem{p}, []v1alpha1.LastError{{Code: "ERR_X", Description: p.Message}}
+	e.Status.Problems = []v1alpha1.Problem{p}
+	e.Status.LastErrors = []v1alpha1.LastError{{Code: v1alpha1.ErrListMembers, Description: p.Message}}
 	e.Status.LastOperation = &v1alpha1.LastOperation{State: v1alpha1.StateError, Description: p.Message + " Waiting.", Activity: "Waiting."}
 	set(&e.Status.Conditions, "Quorate", "False", v1alpha1.ReasonNoQuorum, p.Message)
 	output := serving(e).run(t, 0, "orders")
 	statusscreen.Check(t, output, "quorate restore etcd orders")
-	expect(t, output, "Running: Waiting.", "ERR_X) No quorum. All writes fail. 1. Add nodes", "2. Or recover:", "Details: No node", "!\x1b")
+	expect(t, output, "Running: Waiting.", "ERR_LIST_MEMBERS) No quorum. All writes fail. 1. Add nodes",
+		"2. Or recover:", "Details: No node", "!\x1b")
 	expect(t, serving(e).run(t, 0, "orders -o json"), `"message": "No quorum. All`, `"cause": "No quorum."`, `"text": "Or recover"`)
 
 	// After a rollback, an older manager changes the message and leaves status.problems as it is.
 	const command = "quorate restore etcd orders -n shop --recover-quorum --override --follow"
 	set(&e.Status.Conditions, "Quorate", "False", v1alpha1.ReasonNoQuorum, "No quorum. The nodes are down. To recover, run: "+command)
 	e.Status.LastErrors[0].Description, e.Status.LastOperation = "No quorum. The nodes are down.", nil
-	expect(t, serving(e).run(t, 0, "orders"), "ERR_X) No quorum. The nodes are down. To recover, run: "+command, "!Add nodes")
+	expect(t, serving(e).run(t, 0, "orders"), "ERR_LIST_MEMBERS) No quorum. The nodes are down. To recover, run: "+command, "!Add nodes")
 }
 
 func TestLongDetailOfRunningWorkFollowsItsSteps(t *testing.T) {

@@ -150,7 +150,7 @@ func (o *options) read(cmd *cobra.Command, namespace string) (report.Status, err
 	if err != nil {
 		return report.Status{}, err
 	}
-	in := report.Inventory{Name: o.name}
+	in := report.Inventory{Name: o.name, Installation: o.installation}
 	switch err := in.ReadAll(cmd.Context(), kube, namespace); {
 	case apierrors.IsForbidden(err):
 		return report.Status{}, fmt.Errorf("%w. Pass -n with a namespace in which you have the role quorate-viewer", err)

@@ -94,10 +94,11 @@ func TestLossOfARestore(t *testing.T) {
 }
 
 func TestWarningsOfAReadyEtcdAreProblems(t *testing.T) {
-	for _, kind := range strings.Fields("Paused VolumeSpaceLow MemberDisrupted VotersAtRisk DataOutdated DrainsBlocked CARotationBlocked") {
+	const kinds = "Paused VolumeSpaceLow MemberDisrupted VotersAtRisk DataOutdated DrainsBlocked CARotationBlocked NotYetInvented"
+	for kind := range strings.FieldsSeq(kinds) {
 		e := healthyEtcd("orders")
 		set(&e.Status.Conditions, kind, "True", kind, "About "+kind+".")
-		expect(t, serving(e).run(t, 0, "orders"), "Problem: orders ", "About "+kind, "kubectl describe etcd/orders -n shop")
+		expect(t, serving(e).run(t, 0, "orders"), "Problem: orders", "About "+kind, "kubectl describe etcd/orders -n shop")
 	}
 	e, b := healthyEtcd("orders"), dailyBackup()
 	e.Status.Space.Size, b.Status.Snapshots[0].Time = e.Status.Space.Quota, ago(72*time.Hour)
@@ -110,7 +111,8 @@ func TestRequestedWorkIsNoProblem(t *testing.T) {
 	e, b, op := healthyEtcd("orders"), dailyBackup(), &v1alpha1.EtcdOperation{ObjectMeta: named("rewind")}
 	op.Spec.EtcdRef.Name, op.Status.Message = e.Name, "Writing the keys."
 	set(&e.Status.Conditions, "Ready", "False", v1alpha1.ReasonRollingOut, "Restarting orders-2.")
-	expect(t, serving(e, op).run(t, 0, "orders"), "Running: Rolling update Restarting orders-2.", "Writing the keys.",
+	expect(t, serving(e).run(t, 0, "orders"), "Running: Rolling update Restarting orders-2.", "No problems.")
+	expect(t, serving(e, op).run(t, 0, "orders"), "Running: A restore is pending Restarting orders-2.", "Writing the keys.",
 		"quorate operation watch etcdoperation/rewind -n shop", "No problems.")
 	op.Status.Phase = v1alpha1.PhasePaused
 	expect(t, serving(e, op).run(t, 0, "orders"), "Problem: Operation rewind is paused")

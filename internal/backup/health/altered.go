@@ -35,8 +35,8 @@ func (c *summary) reportAlterations() {
 	}
 	if len(c.out.Vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
-		text := c.Explain(vanishedProblem(c.out.Vanished, c.out.Remaining))
-		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, text)
+		p := vanishedProblem(c.out.Vanished, c.out.Remaining)
+		c.Report(v1alpha1.ConditionSnapshotsVanished, metav1.ConditionTrue, v1alpha1.ReasonRemovedFromStore, p)
 	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil &&
 		c.Clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished)
@@ -114,10 +114,9 @@ func (c *summary) warnOfAltered(was []metav1.Condition) {
 
 // SetChangedInStore sets a condition, or removes it if the problem has no cause.
 func SetChangedInStore(f Conditions, kind string, p v1alpha1.Problem) {
-	text := f.Explain(p)
-	if text == "" {
+	if p.Cause == "" {
 		f.RemoveConditions(kind)
 		return
 	}
-	f.SetCondition(kind, true, v1alpha1.ReasonChangedInStore, text)
+	f.Report(kind, metav1.ConditionTrue, v1alpha1.ReasonChangedInStore, p)
 }

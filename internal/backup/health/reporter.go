@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 // The kinds of backups, as logs and metrics name them.
@@ -27,8 +28,8 @@ type Conditions interface {
 	Condition(kind string) *metav1.Condition
 	SetCondition(kind string, is bool, reason, message string)
 	RemoveConditions(kinds ...string)
-	// Explain returns the message of a problem, and keeps its parts for status.problems.
-	Explain(v1alpha1.Problem) string
+	// Report sets a condition that has the message of a problem, and returns that message.
+	Report(kind string, is metav1.ConditionStatus, reason string, p v1alpha1.Problem) string
 	Record(eventType, reason, text string)
 	Warn(reason, text string)
 }
@@ -48,12 +49,9 @@ type Reporter struct {
 	Scratch string
 }
 
-// Report sets all conditions and gauges. reportSource sets the conditions that only one kind of backup has.
-func (r Reporter) Report(out *engine.Outcome, reportSource func(*backup.Catalog)) {
+// ReportCycle sets all conditions and gauges. reportSource sets the conditions that only one kind of backup has.
+func (r Reporter) ReportCycle(out *engine.Outcome, reportSource func(*backup.Catalog)) {
 	s, before := summary{r, out}, slices.Clone(r.Status.Conditions)
-	if out.Problem != nil {
-		r.Explain(out.Problem.Described()) // Several conditions get its text.
-	}
 	s.reportMerges()
 	s.setReady()
 	s.judgeRecording(r.DescribeRecording(), r.Engine.Recorder() != nil)
@@ -82,7 +80,7 @@ func (r Reporter) DescribeRecording() v1alpha1.Problem {
 	if !ok {
 		return v1alpha1.Problem{}
 	}
-	r.SetCondition(v1alpha1.ConditionRecording, health.Reason == v1alpha1.ReasonRecording, health.Reason, r.Explain(health.Described()))
+	r.Report(v1alpha1.ConditionRecording, conditions.StatusOf(health.Reason == v1alpha1.ReasonRecording), health.Reason, health.Described())
 	if engine.IsIdle(health.Reason) {
 		r.Metrics.ForgetRecording()
 		return health.Described()

@@ -31,11 +31,11 @@ func (c *summary) reportMerges() {
 	case catalog != nil && catalog.RecordsErr == nil && len(catalog.Records) == 0, failure != nil && failure.Cause == "":
 		c.RemoveConditions(v1alpha1.ConditionMergeFailed)
 	case failure != nil:
-		text := c.Explain(*failure)
+		text := conditions.WithMessage(*failure).Message
 		if was := c.Condition(v1alpha1.ConditionMergeFailed); was == nil || was.Message != text {
 			c.Warn(v1alpha1.ConditionMergeFailed, text)
 		}
-		c.SetCondition(v1alpha1.ConditionMergeFailed, true, v1alpha1.ReasonSnapshotFailed, text)
+		c.Report(v1alpha1.ConditionMergeFailed, metav1.ConditionTrue, v1alpha1.ReasonSnapshotFailed, *failure)
 	}
 }
 
@@ -47,7 +47,7 @@ func (c *summary) setReady() {
 		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNoSnapshot, c.out.Problem.Text)
 	case c.out.Problem != nil && (c.out.Problem.IsOverdue ||
 		c.out.Problem.Reason != v1alpha1.ReasonRestoreInProgress && c.out.Problem.Reason != v1alpha1.ReasonHibernated):
-		c.SetCondition(v1alpha1.ConditionReady, false, c.out.Problem.Reason, c.out.Problem.Text)
+		c.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, c.out.Problem.Reason, c.out.Problem.Described())
 	case !c.out.RetryAt.IsZero() && ready != nil && ready.Status == metav1.ConditionFalse:
 		// The condition keeps the cause until the next attempt.
 	case c.out.Catalog == nil || len(c.out.Catalog.Listed()) == 0:
@@ -57,11 +57,11 @@ func (c *summary) setReady() {
 		}
 		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	case c.out.HasV2Keys:
-		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonV2KeysLeftOut, c.Explain(v1alpha1.Problem{
+		c.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, v1alpha1.ReasonV2KeysLeftOut, v1alpha1.Problem{
 			Cause: "Snapshots are taken, but etcd runs with --enable-v2, and may have keys in its v2 store.",
 			Risk:  "No snapshot contains those keys, so a restore loses them.",
 			Steps: conditions.Do("Move the keys that you need to the v3 API. Then delete the others, or restart etcd without --enable-v2"),
-		}))
+		})
 	default:
 		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved,
 			c.newest()+c.nextText()+earlierText(c.Kind, c.out.EarlierEtcds, c.out.Catalog.Taken[0].Meta))
@@ -115,12 +115,12 @@ func (c *summary) setProgress() {
 	meta.RemoveStatusCondition(all, v1alpha1.ConditionReconciling)
 	switch t := c.out.Problem; {
 	case t != nil && t.Stalls:
-		c.SetCondition(v1alpha1.ConditionStalled, true, t.Reason, t.Text)
+		c.Report(v1alpha1.ConditionStalled, metav1.ConditionTrue, t.Reason, t.Described())
 		return
 	case t != nil && t.Reason == v1alpha1.ReasonHibernated:
 		// Nothing is left to do until the Etcd wakes.
 	case t != nil:
-		c.SetCondition(v1alpha1.ConditionReconciling, true, t.Reason, t.Text)
+		c.Report(v1alpha1.ConditionReconciling, metav1.ConditionTrue, t.Reason, t.Described())
 	case !c.out.RetryAt.IsZero():
 		until := c.out.RetryAt
 		c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, "The next attempt is at "+until.UTC().Format(time.RFC3339)+".")
@@ -166,22 +166,21 @@ func (c *summary) judgeRecording(p v1alpha1.Problem, hasRecorder bool) {
 		c.out.AgainWithin(time.Minute) // No recorder reports the end of the problem.
 	}
 	if c.Condition(v1alpha1.ConditionReady).Status == metav1.ConditionTrue {
-		p.Cause = "Snapshots work, but the continuous backup does not. " + cmp.Or(p.Cause, is.Message)
-		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNotRecording, c.Explain(p))
+		p.ID, p.Cause = is.Reason, "Snapshots work, but the continuous backup does not. "+cmp.Or(p.Cause, is.Message)
+		c.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, v1alpha1.ReasonNotRecording, conditions.WithMessage(p))
 	}
 }
 
 // SetWarning sets a condition that is present only while its problem has a cause, and records an event when it appears.
 func SetWarning(f Conditions, kind, reason string, p v1alpha1.Problem) {
-	text := f.Explain(p)
-	if text == "" {
+	if p.Cause == "" {
 		f.RemoveConditions(kind)
 		return
 	}
-	if f.Condition(kind) == nil {
+	isNew := f.Condition(kind) == nil
+	if text := f.Report(kind, metav1.ConditionTrue, reason, p); isNew {
 		f.Warn(kind, text)
 	}
-	f.SetCondition(kind, true, reason, text)
 }
 
 // earlierText returns a sentence for the condition Ready, unless the Etcd has been restored since its predecessor.

@@ -86,7 +86,7 @@ func (r *runner) report(out *engine.Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	status := r.input.Status
-	r.reporter(status).Report(out, r.reportSource)
+	r.reporter(status).ReportCycle(out, r.reportSource)
 	r.config.Metrics.CountVanished(len(out.Vanished))
 	status.DeepCopyInto(r.input.Saved)
 	r.outcome = *out

@@ -119,11 +119,13 @@ func (c conditionsOf) Condition(kind string) *metav1.Condition {
 }
 
 func (c conditionsOf) SetCondition(kind string, is bool, reason, message string) {
-	condition := metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: reason, Message: message}
-	if is {
-		condition.Status = metav1.ConditionTrue
-	}
-	meta.SetStatusCondition(&c.status.Conditions, condition)
+	c.Report(kind, conditions.StatusOf(is), reason, v1alpha1.Problem{Cause: message})
+}
+
+func (c conditionsOf) Report(kind string, is metav1.ConditionStatus, reason string, p v1alpha1.Problem) string {
+	message := conditions.Describe(p)
+	meta.SetStatusCondition(&c.status.Conditions, metav1.Condition{Type: kind, Status: is, Reason: reason, Message: message})
+	return message
 }
 
 func (c conditionsOf) RemoveConditions(kinds ...string) {
@@ -131,8 +133,6 @@ func (c conditionsOf) RemoveConditions(kinds ...string) {
 		meta.RemoveStatusCondition(&c.status.Conditions, kind)
 	}
 }
-
-func (conditionsOf) Explain(p v1alpha1.Problem) string { return conditions.Describe(p) }
 
 func (conditionsOf) Record(_, _, _ string) {}
 

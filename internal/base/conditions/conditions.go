@@ -50,6 +50,14 @@ func Set(all *[]metav1.Condition, c metav1.Condition) {
 	meta.SetStatusCondition(all, c)
 }
 
+// StatusOf converts a boolean to the status of a condition.
+func StatusOf(is bool) metav1.ConditionStatus {
+	if is {
+		return metav1.ConditionTrue
+	}
+	return metav1.ConditionFalse
+}
+
 // List joins the first names of a list, and counts the rest.
 func List(names []string, most int) string {
 	if len(names) <= most {

@@ -2,10 +2,7 @@ package conditions
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 )
@@ -38,12 +35,17 @@ func Describe(p v1alpha1.Problem) string {
 	return Sentences(parts...) + last
 }
 
-// Lead returns a cause with what separates it from its detail.
-func Lead(cause string) string {
+// Plain returns a problem whose message has no parts.
+func Plain(message string) v1alpha1.Problem { return WithMessage(v1alpha1.Problem{Cause: message}) }
+
+// Quote returns a problem whose detail is a finished message. That may end with a command, so it gets no period.
+func Quote(cause, message string) v1alpha1.Problem {
+	lead := cause + ": "
 	if strings.HasSuffix(cause, ".") {
-		return cause + " "
+		lead = cause + " "
 	}
-	return cause + ": "
+	message = Cut(WithoutRPC(message), MaxMessage-len(lead))
+	return v1alpha1.Problem{Message: lead + message, Cause: cause, Detail: message}
 }
 
 // WithMessage sets the message of a problem. If that is too long for a condition, the detail and then the cause are
@@ -57,34 +59,6 @@ func WithMessage(p v1alpha1.Problem) v1alpha1.Problem {
 	}
 	p.Message = Describe(p)
 	return p
-}
-
-// FindProblem returns the problem that has a message. Any other message is its own cause, as are all messages of
-// an older manager, which may also have left outdated problems in the status.
-func FindProblem(problems []v1alpha1.Problem, message string) v1alpha1.Problem {
-	if i := slices.IndexFunc(problems, func(p v1alpha1.Problem) bool { return p.Message == message }); i >= 0 {
-		return *problems[i].DeepCopy()
-	}
-	return v1alpha1.Problem{Message: message, Cause: message}
-}
-
-// maxProblems and maxSteps are the most that status.problems, and one of its entries, can hold.
-const maxProblems, maxSteps = 16, 32
-
-// ListProblems returns status.problems: those of the known problems whose message is that of a condition, or one of more.
-func ListProblems(known []v1alpha1.Problem, all []metav1.Condition, more ...string) (listed []v1alpha1.Problem) {
-	var messages []string
-	for _, c := range all {
-		messages = append(messages, c.Message)
-	}
-	for _, message := range append(messages, more...) {
-		p := FindProblem(known, message)
-		isListed := slices.ContainsFunc(listed, func(earlier v1alpha1.Problem) bool { return earlier.Message == message })
-		if p.Cause != message && !isListed && len(listed) < maxProblems && len(p.Steps) <= maxSteps {
-			listed = append(listed, p)
-		}
-	}
-	return listed
 }
 
 // Do returns a step without a command for each text that is not empty.

@@ -22,8 +22,8 @@ type Backup struct {
 	Recording *Recording
 	// Note says what a requested snapshot is waiting for, or why the last snapshot failed.
 	Note string
-	// Failure is the message of the Ready condition while the backup is failing.
-	Failure string
+	// IsRequested is set while a requested snapshot has not been taken.
+	IsRequested bool
 
 	restorable RestorePoint
 }
@@ -37,13 +37,9 @@ func backupOf(b v1alpha1.Backup) Backup {
 		out.Newest = append(out.Newest, listed[:min(len(listed), MaxRecent)]...)
 	}
 	ready := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady)
-	notReady := ready != nil && ready.Status != metav1.ConditionTrue
-	if notReady && ready.Reason != v1alpha1.ReasonNoSnapshot {
-		out.Failure = ready.Message
-	}
 	if request := b.GetAnnotations()[v1alpha1.AnnotationBackupRequested]; request != "" && request != b.BackupStatus().ObservedBackupRequest {
-		out.Note = "A snapshot has been requested. " + operate.BackupProgress(b)
-	} else if notReady {
+		out.IsRequested, out.Note = true, "A snapshot has been requested. "+operate.BackupProgress(b)
+	} else if ready != nil && ready.Status != metav1.ConditionTrue {
 		out.Note = ready.Message
 	}
 	return out
@@ -55,7 +51,6 @@ func (c *Summary) addBackups(backups []v1alpha1.Backup, denied bool) {
 	}
 	for _, b := range backups {
 		c.Backups = append(c.Backups, backupOf(b))
-		c.Attention = append(c.Attention, attentionItems(b, b.BackupStatus().Conditions)...)
 		c.NoBackup, c.BackupLate = "None yet", c.BackupLate || isOverdue(b)
 		if at := lastVerified(b); at.After(c.LastBackup) {
 			c.LastBackup = at

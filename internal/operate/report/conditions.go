@@ -1,10 +1,12 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -15,35 +17,10 @@ import (
 	"github.com/quorate/quorate/internal/restore/gate"
 )
 
-// Item is a state of an object with its explanation, such as a condition or a problem that needs the user.
-type Item struct {
-	State
-	Text   string
-	Since  time.Time
-	Object client.Object
-	// IsHeld is set if the item says that a restore holds the object.
-	IsHeld bool
-
-	// code is set for an entry of status.lastErrors.
-	code v1alpha1.ErrorCode
-	// reason is set for a condition.
-	reason string
-	// steps are those that the reader of the status adds to the text.
-	steps []v1alpha1.ProblemStep
-}
-
-func itemOf(o client.Object, is State, c metav1.Condition) Item {
-	return Item{State: is, Text: c.Message, Since: c.LastTransitionTime.Time, Object: o, reason: c.Reason}
-}
-
-// HeldItem says that a restore holds an object, and what happens once the object is released.
-func HeldItem(name, then string) Item {
-	return Item{State: State{Warn, name + " is held by a restore"}, Text: "When released: " + then, IsHeld: true}
-}
-
-// attentionConditions are the conditions that need the user while they are True, each with its label.
-var attentionConditions = map[string]string{
+// titles follow an object's name in the title of a condition's problem. Without an entry, the title has the condition's type.
+var titles = map[string]string{
 	v1alpha1.ConditionStalled:           "is stalled",
+	v1alpha1.ConditionRestoreReady:      "is not ready for a restore",
 	v1alpha1.ConditionRebootRequired:    "needs a reboot",
 	v1alpha1.ConditionWrongVoters:       "has the wrong etcd voters",
 	v1alpha1.ConditionSnapshotsUnproved: "has untrusted snapshots",
@@ -70,34 +47,104 @@ var attentionConditions = map[string]string{
 	v1alpha1.ConditionCARotationBlocked: "cannot rotate a CA",
 }
 
-func attentionItems(o client.Object, all []metav1.Condition) (out []Item) {
-	_, isHeld := gate.Held(o)
-	if isHeld {
-		held := HeldItem(o.GetName(), operate.ReleaseEffect(o))
-		held.Object, held.steps = o, conditions.Run("To release it, run", commandFor(o, "quorate", "operation", "release"))
-		for _, c := range all { // The controller may know a step that loses less than the release.
-			if steps := conditions.FindProblem(problemsOf(o), c.Message).Steps; c.Reason == v1alpha1.ReasonHeldByRestore && len(steps) > 0 {
-				held.steps = steps
-			}
-		}
-		out = append(out, held)
+// titleOf returns the title of a condition's problem.
+func titleOf(o client.Object, c metav1.Condition) string {
+	_, isBackup := o.(v1alpha1.Backup)
+	_, isMachine := o.(*v1alpha1.TalosMachine)
+	switch {
+	case c.Type == v1alpha1.ConditionReady && isBackup:
+		return "Backup " + o.GetName() + " is failing"
+	case c.Type == v1alpha1.ConditionReady && isMachine:
+		return o.GetName() + " is not ready"
+	case c.Type == v1alpha1.ConditionRecording:
+		return "Backup " + o.GetName() + ": not recording"
+	case c.Type == v1alpha1.ConditionQuorate && c.Status == metav1.ConditionUnknown:
+		return unknownTitle
+	case c.Status == metav1.ConditionUnknown:
+		return ReasonToWords(cmp.Or(c.Reason, c.Type))
+	case titles[c.Type] != "":
+		return o.GetName() + " " + titles[c.Type]
+	case c.Status == metav1.ConditionFalse:
+		return "Not " + strings.ToLower(ReasonToWords(c.Type))
 	}
-	for _, c := range all {
-		switch what := attentionConditions[c.Type]; {
-		case isHeld && c.Reason == v1alpha1.ReasonHeldByRestore:
-		case what != "" && c.Status == metav1.ConditionTrue:
-			out = append(out, itemOf(o, State{Warn, o.GetName() + " " + what}, c))
-		case c.Type == v1alpha1.ConditionRestoreReady && c.Status == metav1.ConditionFalse:
-			out = append(out, itemOf(o, State{Warn, o.GetName() + " is not ready for a restore"}, c))
-		}
-	}
-	return out
+	return o.GetName() + ": " + strings.ToLower(ReasonToWords(c.Type))
 }
 
-// workReasons are the reasons of the conditions that are False because of requested work.
-var workReasons = []string{
-	v1alpha1.ReasonPreparing, v1alpha1.ReasonTakingSnapshot, v1alpha1.ReasonRollingOut, v1alpha1.ReasonJoining,
-	v1alpha1.ReasonScalingIn, v1alpha1.ReasonScalingOut, v1alpha1.ReasonBootstrapMembersRemoval,
+// addStatus adds all that an object's status reports. It needs the cluster's final state.
+func (c *Summary) addStatus(o client.Object, known []v1alpha1.Problem, all []metav1.Condition) {
+	var status *v1alpha1.EtcdStatus
+	if e, ok := o.(*v1alpha1.Etcd); ok {
+		status = &e.Status
+	}
+	listed := conditions.Problems(known, all, status)
+	if _, isHeld := gate.Held(o); isHeld {
+		listed = c.addHold(o, listed)
+	}
+	for _, reported := range listed {
+		p := Problem{Problem: reported, On: o, Title: string(reported.Code)}
+		if len(p.Conditions) > 0 {
+			named := p.Conditions[0]
+			if p.Has(v1alpha1.ConditionStalled) && !p.Has(v1alpha1.ConditionQuorate) {
+				named = v1alpha1.ConditionStalled
+			}
+			condition := *meta.FindStatusCondition(all, named)
+			if named != v1alpha1.ConditionReconciling || p.Code == "" {
+				p.Title, p.Since = titleOf(o, condition), condition.LastTransitionTime.Time
+			}
+			if isRolloutOverdue(o, condition) {
+				p.Severity = v1alpha1.SeverityWarning
+			}
+		}
+		if o != c.object || c.fitToState(&p) {
+			c.add(p)
+		}
+	}
+}
+
+// addHold reports a hold from its annotation, which is current without a manager. It returns the problems that are not about the hold.
+func (c *Summary) addHold(o client.Object, listed []v1alpha1.Problem) []v1alpha1.Problem {
+	held := HeldProblem(o.GetName(), operate.ReleaseEffect(o))
+	held.On, held.Steps = o, conditions.Run("To release it, run", commandFor(o, "quorate", "operation", "release"))
+	listed = slices.DeleteFunc(listed, func(p v1alpha1.Problem) bool {
+		if p.ID == held.ID {
+			held.Conditions = append(held.Conditions, p.Conditions...)
+			if len(p.Steps) > 0 { // The controller may know a step that loses less than the release.
+				held.Steps = p.Steps
+			}
+		}
+		return p.ID == held.ID
+	})
+	held.Message = conditions.Describe(held.Problem)
+	c.add(held)
+	return listed
+}
+
+// HeldProblem says that a restore holds an object, and what happens once the object is released.
+func HeldProblem(name, then string) Problem {
+	p := v1alpha1.Problem{ID: v1alpha1.ReasonHeldByRestore, Severity: v1alpha1.SeverityWarning, Cause: "When released: " + then}
+	return Problem{Title: name + " is held by a restore", Problem: p, IsHeld: true}
+}
+
+// fitToState adjusts one of the cluster's own problems to what is known beyond its status. It returns false if the state says it all.
+func (c *Summary) fitToState(p *Problem) bool {
+	isOutage := p.Has(v1alpha1.ConditionQuorate) && c.Quorate == metav1.ConditionFalse
+	switch {
+	case c.State == BeingRestored && (isOutage || p.Code == v1alpha1.ErrListMembers), isOutage && c.IsStopped():
+		return false
+	case c.State == BeingRestored && p.Code == "" && p.Has(v1alpha1.ConditionReady):
+		p.Severity = v1alpha1.SeverityInfo
+	case isOutage && c.Down():
+		p.Severity = v1alpha1.SeverityCritical
+		if more := c.outageSteps(p.Steps); len(more) > 0 {
+			p.Steps = append(p.Steps, more...)
+			p.Message = conditions.Describe(p.Problem)
+		}
+	case isOutage && c.State == forming && p.Code == "":
+		p.Severity = v1alpha1.SeverityInfo
+	case isOutage && c.State == forming:
+		p.Severity, p.Title = v1alpha1.SeverityWarning, "Not ready"
+	}
+	return true
 }
 
 // defaultProgressDeadlineSeconds is the default of an Etcd's spec.progressDeadlineSeconds.
@@ -114,37 +161,32 @@ func isRolloutOverdue(o client.Object, c metav1.Condition) bool {
 	return Now().Sub(c.LastTransitionTime.Time)/time.Duration(max(1, len(e.Status.Members))) > deadline
 }
 
-// addConditions needs the cluster's final state.
-func (c *Summary) addConditions(all []metav1.Condition) {
-	for _, condition := range all {
-		n := itemOf(c.object, State{Good, ReasonToWords(condition.Type)}, condition)
-		negated := "Not " + strings.ToLower(n.Label)
-		switch {
-		case attentionConditions[condition.Type] != "" && condition.Status == metav1.ConditionUnknown:
-			n.State = State{Warn, ReasonToWords(condition.Reason)}
-		case attentionConditions[condition.Type] != "" || condition.Type == v1alpha1.ConditionScaleOperationInProgress:
-			continue // Attention and Activity already have these.
-		case condition.Type == v1alpha1.ConditionQuorate:
-			n.State = c.State
-		case condition.Type == v1alpha1.ConditionReconciling:
-			n.Severity, c.ActivityDetail = Busy, condition.Message
-		case condition.Type == v1alpha1.ConditionVersionsSaved, condition.Reason == v1alpha1.ReasonMembersAbandoned,
-			condition.Reason == v1alpha1.ReasonPodCannotStart:
-			n.Severity = Warn
-		case condition.Status == metav1.ConditionTrue:
-		case condition.Reason == v1alpha1.ReasonHibernated, condition.Reason == v1alpha1.ReasonDecommissioned:
-			n.State = State{Off, negated}
-		case c.State == BeingRestored, slices.Contains(workReasons, condition.Reason) && !isRolloutOverdue(c.object, condition):
-			n.State = State{Busy, negated}
-		default:
-			n.State = State{Warn, negated}
+// Condition is a condition of a cluster, with its state.
+type Condition struct {
+	State
+	// Text is the condition's message, or refers to the problem that has that message.
+	Text  string
+	Since time.Time
+}
+
+// Conditions describes the cluster's own conditions.
+func (c *Summary) Conditions() (out []Condition) {
+	for _, condition := range c.conditions {
+		row := Condition{State{Good, ReasonToWords(condition.Type)}, condition.Message, condition.LastTransitionTime.Time}
+		if condition.Status != metav1.ConditionTrue {
+			row.State = State{Off, "Not " + strings.ToLower(row.Label)}
 		}
-		c.Conditions = append(c.Conditions, n)
-		if condition.Type == v1alpha1.ConditionReady {
-			c.hasReadyWarning = n.Severity <= Warn
+		if p := c.ProblemOf(c.object, condition.Type); p != nil {
+			row.Severity, row.Text = Warn, p.Reference()
+		} else if conditions.SeverityOf(condition) != "" {
+			row.Severity = Busy
 		}
-		if n.Severity == Busy && condition.Type != v1alpha1.ConditionQuorate {
-			c.work = append(c.work, conditions.Do(n.Text)...)
+		if condition.Type == v1alpha1.ConditionQuorate {
+			row.State = c.State
+		}
+		if condition.Type != v1alpha1.ConditionScaleOperationInProgress { // Activity has it.
+			out = append(out, row)
 		}
 	}
+	return out
 }

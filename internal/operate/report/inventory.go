@@ -25,6 +25,8 @@ const pageSize = 500
 type Inventory struct {
 	// Name, if set, restricts Etcds, Clusters and External to the objects with that name.
 	Name string
+	// Installation is the manager's namespace.
+	Installation string
 
 	Etcds          v1alpha1.EtcdList
 	EtcdBackups    v1alpha1.EtcdBackupList
@@ -121,7 +123,7 @@ func (in *Inventory) deniedKinds(lists ...client.ObjectList) (kinds []string) {
 	return kinds
 }
 
-// Summaries returns a summary of each cluster, ordered by name.
+// Summaries returns a summary of each cluster, the most urgent first.
 func (in *Inventory) Summaries() (all []*Summary) {
 	for i := range in.Etcds.Items {
 		all = append(all, SummarizeEtcd(&in.Etcds.Items[i], in))
@@ -130,10 +132,10 @@ func (in *Inventory) Summaries() (all []*Summary) {
 		all = append(all, SummarizeTalos(f))
 	}
 	for i := range in.External.Items {
-		all = append(all, SummarizeExternal(&in.External.Items[i]))
+		all = append(all, SummarizeExternal(&in.External.Items[i], in.Installation))
 	}
 	slices.SortFunc(all, func(a, b *Summary) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind))
+		return cmp.Or(compareUrgency(a, b), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind))
 	})
 	return all
 }
@@ -167,13 +169,14 @@ type TalosObjects struct {
 	// backupsDenied is set if the user may not list backups, so some may exist although Backups is empty.
 	backupsDenied bool
 	deniedKinds   []string
+	installation  string
 }
 
 // ByCluster returns each TalosCluster with its objects.
 func (in *Inventory) ByCluster() []TalosObjects {
 	out, byName := make([]TalosObjects, len(in.Clusters.Items)), map[client.ObjectKey]*TalosObjects{}
 	for i := range out {
-		out[i] = TalosObjects{Cluster: &in.Clusters.Items[i], backupsDenied: in.denied[&in.Backups] != nil}
+		out[i] = TalosObjects{Cluster: &in.Clusters.Items[i], backupsDenied: in.denied[&in.Backups] != nil, installation: in.Installation}
 		out[i].deniedKinds = in.deniedKinds(&in.Machines, &in.Backups, &in.Operations)
 		byName[client.ObjectKeyFromObject(out[i].Cluster)] = &out[i]
 	}

@@ -20,11 +20,16 @@ import (
 // SummarizeEtcd takes the backups and operations of an Etcd from the inventory.
 func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 	c := summarize(e, e.Status.Conditions, e.Status.Members)
-	c.addBackups(in.backupsOf(e), in.denied[&in.EtcdBackups] != nil)
+	operations := in.OperationsOf(e)
+	c.Operations = slices.DeleteFunc(slices.Clone(operations), (*v1alpha1.EtcdOperation).Ended)
+	c.isRestoring = e.Status.Recovery != nil ||
+		slices.ContainsFunc(c.Operations, func(op *v1alpha1.EtcdOperation) bool { return op.Spec.Kind != v1alpha1.OperationRestoreKeys })
 	switch op, ready := e.Status.ScaleOperation, meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady); {
 	case c.Activity != "":
 	case e.Status.Recovery != nil:
 		c.Activity = "Restoring: " + strings.ToLower(string(e.Status.Recovery.Step))
+	case len(c.Operations) > 0:
+		c.Activity = describeOperation(c.Operations[len(c.Operations)-1])
 	case op != nil && op.Type == v1alpha1.RemoveBootstrapMembers:
 		c.Activity = "Removing the existing cluster's members"
 	case op != nil:
@@ -34,17 +39,24 @@ func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 	case ready != nil && ready.Reason == v1alpha1.ReasonDecommissioned:
 		c.State, c.Why = State{Off, "Decommissioned"}, ready.Message
 	}
+	quorate := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionQuorate)
 	switch {
-	case c.Down() && e.Status.ClusterID == "" && len(c.Attention) == 0:
-		c.State = State{Busy, "Forming"}
-	case e.Status.Recovery != nil && e.Status.Recovery.Operation != "" &&
-		!meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled):
+	case meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled):
+	case c.Down() && e.Status.ClusterID == "":
+		c.State = forming
+	case e.Status.Recovery != nil && e.Status.Recovery.Operation != "":
 		c.State = BeingRestored
+	case c.Down() && conditions.ProblemOf(e.Status.Problems, *quorate).Severity == v1alpha1.SeverityInfo:
+		c.State = resuming
 	}
 	c.addMembers(e.Status.Members)
-	c.addConditions(e.Status.Conditions)
-	c.addLastReconcile(e)
-	c.addEtcdOperations(in.OperationsOf(e))
+	c.addStatus(e, e.Status.Problems, e.Status.Conditions)
+	c.addBackups(in.backupsOf(e), in.denied[&in.EtcdBackups] != nil)
+	c.addEtcdOperations(operations)
+	c.isOutdated = c.isOutdated || slices.ContainsFunc(e.Status.LastErrors, func(failed v1alpha1.LastError) bool {
+		// After these errors, the controller leaves the members and the quorum as they were.
+		return failed.Code == v1alpha1.ErrReconcile || failed.Code == v1alpha1.ErrTooLarge
+	})
 	for _, o := range e.Status.Overrides {
 		c.addOverride(o)
 	}
@@ -54,79 +66,99 @@ func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 	c.Connection = e.Status.Connection
 	c.space = Space{bytesOf(e.Status.Space.Size), bytesOf(e.Status.Space.InUse), bytesOf(e.Status.Space.Quota)}
 	c.deniedKinds = in.deniedKinds(&in.EtcdBackups, &in.EtcdOperations)
-	return c
+	return c.listProblems(in.Installation)
 }
 
-func (c *Summary) addLastReconcile(e *v1alpha1.Etcd) {
-	for _, failed := range e.Status.LastErrors {
-		if failed.Code != v1alpha1.ErrListMembers || c.State != BeingRestored { // The restore has stopped the members.
-			c.Conditions = append(c.Conditions, Item{
-				State: State{Warn, string(failed.Code)}, Text: failed.Description, Object: e, code: failed.Code,
-			})
-		}
-		// After these errors, the controller leaves the members and the quorum as they were.
-		c.isOutdated = c.isOutdated || failed.Code == v1alpha1.ErrReconcile || failed.Code == v1alpha1.ErrTooLarge
+func describeOperation(op *v1alpha1.EtcdOperation) string {
+	what := "A restore"
+	switch op.Spec.Kind {
+	case v1alpha1.OperationRecoverQuorum:
+		what = "A quorum recovery"
+	case v1alpha1.OperationRestoreKeys:
+		what = "A restore of keys"
 	}
-	if last := e.Status.LastOperation; last != nil && last.State != v1alpha1.StateSucceeded && c.State != BeingRestored {
-		c.work = append(c.work, conditions.Do(cmp.Or(last.Activity, last.Description))...)
-	}
+	return what + " is " + strings.ToLower(operate.EtcdPhase(op))
 }
 
 // addEtcdOperations reports a paused operation only until a newer one is requested.
 func (c *Summary) addEtcdOperations(newestFirst []*v1alpha1.EtcdOperation) {
-	for i, op := range newestFirst {
-		if !op.Ended() {
-			c.addOperation(op, op.Status.Message)
-		} else if i == 0 && op.Status.Phase == v1alpha1.PhasePaused {
-			c.warnings = append(c.warnings, Item{State: State{Warn, "Operation " + op.Name + " is paused"}, Text: op.Status.Message, Object: op})
+	for _, op := range c.Operations {
+		message := op.Status.Message
+		if op.Spec.Kind != v1alpha1.OperationRestoreKeys && slices.ContainsFunc(c.conditions, isProgress) {
+			message = "" // The Etcd's controller reports the same wait on the Etcd.
 		}
+		c.addOperation(op, message)
+	}
+	if len(newestFirst) > 0 && newestFirst[0].Status.Phase == v1alpha1.PhasePaused {
+		op := newestFirst[0]
+		c.add(Problem{On: op, Title: "Operation " + op.Name + " is paused", Problem: v1alpha1.Problem{
+			ID: v1alpha1.ReasonRestorePaused, Severity: v1alpha1.SeverityWarning, Conditions: []string{v1alpha1.ConditionStalled},
+			Message: op.Status.Message, Cause: op.Status.Message,
+		}})
 	}
 }
 
+func isProgress(c metav1.Condition) bool {
+	return c.Type == v1alpha1.ConditionReconciling || c.Type == v1alpha1.ConditionStalled
+}
+
 func (c *Summary) addOperation(op client.Object, message string) {
-	c.work = slices.Concat(c.work, conditions.Do("Operation "+op.GetName(), message),
-		conditions.Run("To follow it, run", commandFor(op, "quorate", "operation", "watch")))
+	steps := append(conditions.Do(message), conditions.Run("To follow it, run", commandFor(op, "quorate", "operation", "watch"))...)
+	c.work = append(c.work, conditions.WithMessage(v1alpha1.Problem{Cause: "Operation " + op.GetName(), Steps: steps}))
 }
 
 // SummarizeTalos includes the problems of the cluster's machines, backups and operations.
 func SummarizeTalos(f TalosObjects) *Summary {
-	c := summarize(f.Cluster, f.Cluster.Status.Conditions, f.Cluster.Status.Members)
+	status := f.Cluster.Status
+	c := summarize(f.Cluster, status.Conditions, status.Members)
 	for i := range f.Machines {
-		m := &f.Machines[i]
-		c.Attention = append(c.Attention, attentionItems(m, m.Status.Conditions)...)
-		if !m.DeletionTimestamp.IsZero() {
+		if m := &f.Machines[i]; !m.DeletionTimestamp.IsZero() {
 			c.Activity = m.Name + " is being removed: " + strings.ToLower(MachineState(m).Label)
-			continue
-		}
-		if m.Annotations[v1alpha1.AnnotationAllowDelete] == "true" { // It would also admit a mistaken deletion.
+		} else if m.Annotations[v1alpha1.AnnotationAllowDelete] == "true" { // It would also admit a mistaken deletion.
 			c.addAnnotation(m, v1alpha1.AnnotationAllowDelete)
-		}
-		ready := meta.FindStatusCondition(m.Status.Conditions, v1alpha1.ConditionReady)
-		if ready != nil && ready.Status != metav1.ConditionTrue && m.Spec.Approved {
-			c.warnings = append(c.warnings, itemOf(m, State{Warn, m.Name + " is not ready"}, *ready))
 		}
 	}
 	for i := range f.Operations {
 		op := &f.Operations[i]
-		c.Attention = append(c.Attention, attentionItems(op, op.Status.Conditions)...)
+		isStalled := meta.IsStatusConditionTrue(op.Status.Conditions, v1alpha1.ConditionStalled)
 		if !operate.HasStopped(op) {
 			c.Activity, c.isRestoring = "Restoring: "+StepOf(op), true
-			c.addOperation(op, operate.Message(op))
+			if isStalled { // Its message is among the problems.
+				c.addOperation(op, "")
+			} else {
+				c.addOperation(op, operate.Message(op))
+			}
 		}
-		if c.Down() && op.Status.Phase == v1alpha1.PhaseRunning && !meta.IsStatusConditionTrue(op.Status.Conditions, v1alpha1.ConditionStalled) {
+		if c.Down() && op.Status.Phase == v1alpha1.PhaseRunning && !isStalled {
 			c.State = BeingRestored
 		}
 	}
 	c.addBackups(operate.Backups(f.Backups), f.backupsDenied)
-	status := f.Cluster.Status
 	c.addMembers(status.Members)
-	c.addConditions(status.Conditions)
+	c.OfflineCommand = c.offlineCommand(f)
+	c.addStatus(f.Cluster, status.Problems, status.Conditions)
+	for i := range f.Machines {
+		m := &f.Machines[i]
+		all := m.Status.Conditions
+		if !m.Spec.Approved || !m.DeletionTimestamp.IsZero() {
+			all = withoutReady(all)
+		}
+		c.addStatus(m, m.Status.Problems, all)
+	}
+	for i := range f.Operations {
+		op := &f.Operations[i]
+		c.addStatus(op, op.Status.Problems, withoutReady(op.Status.Conditions))
+	}
 	c.space, c.deniedKinds = Space{Size: bytesOf(status.Space.Size), InUse: bytesOf(status.Space.InUse)}, f.deniedKinds
 	if status.Lock != nil && c.Activity == "" {
-		c.work = append(c.work, conditions.Do("The cluster is locked for: "+status.Lock.Operation)...)
+		c.work = append(c.work, conditions.Plain("The cluster is locked for: "+status.Lock.Operation))
 	}
-	c.OfflineCommand = c.offlineCommand(f)
-	return c
+	return c.listProblems(f.installation)
+}
+
+// withoutReady is for an object that is not expected to be Ready.
+func withoutReady(all []metav1.Condition) []metav1.Condition {
+	return slices.DeleteFunc(slices.Clone(all), func(c metav1.Condition) bool { return c.Type == v1alpha1.ConditionReady })
 }
 
 // offlineCommand is empty only if no backup lists a snapshot.
@@ -185,14 +217,14 @@ func MachineState(m *v1alpha1.TalosMachine) State {
 }
 
 // SummarizeExternal takes the state from the backup, because Quorate does not report the quorum of an external cluster.
-func SummarizeExternal(b *v1alpha1.ExternalEtcdBackup) *Summary {
+func SummarizeExternal(b *v1alpha1.ExternalEtcdBackup, installation string) *Summary {
 	c := summarize(b, nil, nil)
 	c.IsExternal = true
 	c.addBackups([]v1alpha1.Backup{b}, false)
 	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
 	switch {
 	case ready == nil:
-		return c
+		return c.listProblems(installation)
 	case ready.Status == metav1.ConditionTrue:
 		c.State = State{Good, "Backed up"}
 	case ready.Reason == v1alpha1.ReasonNoSnapshot:
@@ -202,5 +234,5 @@ func SummarizeExternal(b *v1alpha1.ExternalEtcdBackup) *Summary {
 	}
 	c.Why, c.Since = ready.Message, ready.LastTransitionTime.Time
 	c.isOutdated = isOutdated(b, ready)
-	return c
+	return c.listProblems(installation)
 }

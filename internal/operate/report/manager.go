@@ -40,8 +40,6 @@ type Manager struct {
 
 	// Step has the text and the command of Message.
 	Step v1alpha1.ProblemStep `json:"-"`
-	// doctor is the command that checks the manager's installation.
-	doctor string
 }
 
 // ReadManager judges by the leader election Lease in the installation's namespace. The age of a status says nothing, because
@@ -49,7 +47,7 @@ type Manager struct {
 func ReadManager(ctx context.Context, kube client.Reader, installation string) Manager {
 	var election coordinationv1.Lease
 	err := kube.Get(ctx, client.ObjectKey{Namespace: installation, Name: lease.Election}, &election)
-	m := Manager{State: ManagerUnknown, doctor: shell.Command("quorate", "doctor", "--installation", installation)}
+	m := Manager{State: ManagerUnknown}
 	if renewed := election.Spec.RenewTime; renewed != nil {
 		m.LastSeen = renewed.UTC()
 	}
@@ -62,20 +60,25 @@ func ReadManager(ctx context.Context, kube client.Reader, installation string) M
 	case m.LastSeen.IsZero():
 		m.State, m.Step.Text = ManagerAbsent, "No manager in namespace "+installation+" keeps this status current. "+
 			"If Quorate is installed elsewhere, pass --installation. Otherwise, run"
-		m.Step.Command = m.doctor
+		m.Step.Command = doctorCommand(installation)
 	case age > ManagerAbsentAfter:
 		m.State, m.Step.Text = ManagerAbsent, "No manager has kept this status current for "+FormatDuration(age)+". Run"
-		m.Step.Command = m.doctor
+		m.Step.Command = doctorCommand(installation)
 	case age < -managerSilentAfter:
 		m.Step.Text = unknown + "The manager's clock is ahead of this machine's by " + FormatDuration(-age) + " or more."
 	case age > managerSilentAfter, ptr.Deref(election.Spec.HolderIdentity, "") == "":
 		m.Step.Text = unknown + "No manager has led for " + FormatDuration(age) + ". If that lasts, run"
-		m.Step.Command = m.doctor
+		m.Step.Command = doctorCommand(installation)
 	default:
 		m.State, m.Step.Text = ManagerRunning, "Running, seen "+FormatDuration(age)+" ago."
 	}
 	m.Message = describeStep(m.Step)
 	return m
+}
+
+// doctorCommand checks the manager's installation.
+func doctorCommand(installation string) string {
+	return shell.Command("quorate", "doctor", "--installation", installation)
 }
 
 func describeStep(step v1alpha1.ProblemStep) string {

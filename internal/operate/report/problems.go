@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 )
 
-// Problem is something that the user must act on or check.
+// Problem is something that the user must act on or check. Its object and its ID identify it.
 type Problem struct {
 	// Object names the object that has the problem, such as etcdbackup/hourly.
 	Object string `json:"object"`
@@ -28,195 +28,174 @@ type Problem struct {
 	// Inspect is a command that shows more, and changes nothing.
 	Inspect string `json:"inspect"`
 
-	// Item is the first item that reports the problem, and messages has the texts of all of them.
-	Item     Item `json:"-"`
-	messages []string
+	On client.Object `json:"-"`
+	// IsHeld is set if the problem is that a restore holds the object.
+	IsHeld bool `json:"-"`
 }
 
-// Reports returns whether a message says nothing beyond the problem.
-func (p Problem) Reports(message string) bool {
-	return slices.ContainsFunc(p.messages, func(reported string) bool { return includes(reported, message) })
+// Has reports whether a condition reports the problem.
+func (p Problem) Has(condition string) bool { return slices.Contains(p.Conditions, condition) }
+
+// HasCommand reports whether a step has a command.
+func (p Problem) HasCommand() bool {
+	return slices.ContainsFunc(p.Steps, func(step v1alpha1.ProblemStep) bool { return step.Command != "" })
 }
 
-// includes reports whether a text has all of a message. The period keeps "orders-1" from matching "orders-10".
-func includes(text, message string) bool {
-	return message != "" && strings.Contains(conditions.WithPeriod(text), conditions.WithPeriod(message))
-}
+// Reference stands for the problem's message further down a page.
+func (p Problem) Reference() string { return "See “" + p.Title + "” above." }
 
-// Problems lists each problem once, beginning with the quorum. doctor is the command that checks the installation.
-func (c *Summary) Problems(doctor string) []Problem {
-	out := []Problem{}
-	items := slices.Concat(c.quorumItems(doctor), c.memberItems(), c.Attention, c.Conditions, c.warnings,
-		c.backupItems(), c.otherItems(doctor))
-	for _, item := range items {
-		// The state "at risk" follows from the number of healthy voters. Ready or memberItems reports any unhealthy member.
-		if item.Severity > Warn || item.State == c.State && !c.Down() {
-			continue
-		}
-		p := c.problemOf(item)
-		i := slices.IndexFunc(out, func(earlier Problem) bool {
-			if isStall(earlier) && len(p.Steps) > 0 && p.Message != earlier.Message {
-				return false // The stall only quotes this problem, without its steps.
-			}
-			return earlier.Object == p.Object && (earlier.Reports(p.Message) || p.Cause != "" && earlier.Cause == p.Cause)
-		})
-		if i < 0 {
-			i, out = len(out), append(out, p)
-		}
-		out[i].messages = append(out[i].messages, p.Message, item.Text)
-		if item.code != "" && !slices.Contains(out[i].Codes, item.code) {
-			out[i].Codes = append(out[i].Codes, item.code)
-		}
-	}
-	return withoutRepeatedStall(out)
-}
-
-func isStall(p Problem) bool {
-	return p.Item.reason == v1alpha1.ReasonUnschedulable || p.Item.reason == v1alpha1.ReasonDeadlineExceeded
-}
-
-// withoutRepeatedStall merges the condition Stalled of a scale operation into the problem that has caused the stall.
-func withoutRepeatedStall(all []Problem) []Problem {
-	at := slices.IndexFunc(all, isStall)
-	if at < 0 {
-		return all
-	}
-	stall := all[at]
-	for i := range all {
-		p := &all[i]
-		shared := slices.IndexFunc(p.Steps, func(step v1alpha1.ProblemStep) bool { return slices.Contains(stall.Steps, step) })
-		if i == at || p.Object != stall.Object || shared < 0 && !stall.Reports(p.Message) {
-			continue
-		}
-		if shared >= 0 { // The stall's own steps lose nothing, so they precede the later ones, which may.
-			own := slices.DeleteFunc(stall.Steps, func(step v1alpha1.ProblemStep) bool { return slices.Contains(p.Steps, step) })
-			p.Steps = slices.Insert(p.Steps, shared+1, own...)
-			p.Message = conditions.Describe(p.Problem)
-		}
-		p.Title += ", and stalled"
-		p.Codes, p.Item.Label = append(p.Codes, stall.Codes...), p.Title
-		return slices.Delete(all, at, at+1)
-	}
-	return all
-}
-
-func (c *Summary) problemOf(item Item) Problem {
-	p := conditions.FindProblem(problemsOf(item.Object), item.Text)
-	if len(item.steps) > 0 {
-		p.Steps = append(p.Steps, item.steps...)
-		p.Message = conditions.Describe(p)
-	}
-	return Problem{
-		Object: reference(item.Object), Title: item.Label, Since: item.Since, Problem: p, Inspect: c.inspect(item.Object), Item: item,
-	}
-}
-
-func problemsOf(o client.Object) []v1alpha1.Problem {
-	switch o := o.(type) {
-	case *v1alpha1.Etcd:
-		return o.Status.Problems
-	case v1alpha1.Backup:
-		return o.BackupStatus().Problems
-	case *v1alpha1.TalosCluster:
-		return o.Status.Problems
-	case *v1alpha1.TalosMachine:
-		return o.Status.Problems
-	case *v1alpha1.TalosOperation:
-		return o.Status.Problems
+// ProblemOf returns the problem that a condition of an object reports, or nil.
+func (c *Summary) ProblemOf(o client.Object, condition string) *Problem {
+	if i := slices.IndexFunc(c.Problems, func(p Problem) bool { return p.Object == reference(o) && p.Has(condition) }); i >= 0 {
+		return &c.Problems[i]
 	}
 	return nil
 }
 
-func (c *Summary) quorumItems(doctor string) []Item {
-	item := Item{State: c.State, Text: c.Why, Since: c.Since, Object: c.object}
-	switch _, isTalos := c.object.(*v1alpha1.TalosCluster); {
-	case c.State == unknownState:
-		item.State = State{Warn, "The state is unknown"}
-		if c.Since.IsZero() {
-			item.steps = conditions.Run("If that lasts, check that a manager serves this namespace", doctor)
-		}
-	case !c.Down():
-		return nil
-	case isTalos && !c.isRestoring:
-		item.steps = c.talosQuorumSteps()
+func (c *Summary) add(p Problem) {
+	p.Object, p.Inspect = reference(p.On), c.inspect(p.On)
+	if p.Code != "" {
+		p.Codes, p.Code = []v1alpha1.ErrorCode{p.Code}, ""
 	}
-	return []Item{item}
+	c.reported = append(c.reported, p)
 }
 
-func (c *Summary) talosQuorumSteps() []v1alpha1.ProblemStep {
+// warn adds a problem that no status reports.
+func (c *Summary) warn(on client.Object, id, title, cause string, steps ...v1alpha1.ProblemStep) {
+	p := v1alpha1.Problem{ID: id, Severity: v1alpha1.SeverityWarning, Cause: cause, Steps: steps}
+	p.Message = conditions.Describe(p)
+	c.add(Problem{On: on, Title: title, Problem: p})
+}
+
+// listProblems completes a summary with each problem once, the worst first, and with the cluster's work in progress.
+func (c *Summary) listProblems(installation string) *Summary {
+	c.addDerivedProblems(doctorCommand(installation))
+	slices.SortStableFunc(c.reported, func(a, b Problem) int { return conditions.CompareSeverities(a.Severity, b.Severity) })
+	var all []Problem
+	for _, p := range c.reported {
+		if i := slices.IndexFunc(all, func(earlier Problem) bool { return earlier.Object == p.Object && earlier.ID == p.ID }); i >= 0 {
+			all[i].merge(p)
+		} else {
+			all = append(all, p)
+		}
+	}
+	c.Problems = []Problem{}
+	var work []v1alpha1.Problem
+	for _, p := range all {
+		if p.Severity != v1alpha1.SeverityInfo {
+			c.Problems = append(c.Problems, p)
+		} else if p.On == c.object && !c.IsExternal {
+			work = append(work, p.Problem)
+		}
+	}
+	c.work = append(work, c.work...)
+	return c
+}
+
+// merge adds what another description of the same problem has. A later step may give up data, so a new step comes right after
+// the one that precedes it in the other description.
+func (p *Problem) merge(other Problem) {
+	if other.Has(v1alpha1.ConditionStalled) && other.Message != p.Message {
+		p.Title += ", and stalled"
+	}
+	p.Conditions, p.Codes = append(p.Conditions, other.Conditions...), append(p.Codes, other.Codes...)
+	next := len(p.Steps)
+	if slices.ContainsFunc(other.Steps, func(step v1alpha1.ProblemStep) bool { return slices.Contains(p.Steps, step) }) {
+		next = 0
+	}
+	for _, step := range other.Steps {
+		if i := slices.Index(p.Steps, step); i >= 0 {
+			next = i + 1
+		} else {
+			p.Steps, next = slices.Insert(p.Steps, next, step), next+1
+			p.Message = conditions.Describe(p.Problem)
+		}
+	}
+}
+
+// outageSteps returns what to do about a lost quorum, beyond the controller's steps.
+func (c *Summary) outageSteps(known []v1alpha1.ProblemStep) []v1alpha1.ProblemStep {
 	back := "Bring members back"
 	if c.Count.Voters > 0 {
 		back += fmt.Sprintf(" until %d of %d voters respond", c.Count.Quorum, c.Count.Voters)
 	}
 	steps := conditions.Do(back + ". Check the consoles of the control plane nodes, and that ports 50000 and 2379 are reachable")
-	if c.OfflineCommand == "" {
+	when, command := "Only if the nodes are permanently lost, restore without them, which loses all writes that have not reached the "+
+		"object store. Exclude each lost node with --without", c.OfflineCommand
+	e, isEtcd := c.object.(*v1alpha1.Etcd)
+	switch {
+	case c.isRestoring, isEtcd && (len(known) > 0 || !c.HasLostQuorum()):
+		return nil
+	case isEtcd:
+		steps = conditions.Do(back + ". Check their pods and nodes")
+		when, command = "Only if they cannot return, make sure that lost nodes are powered off", e.Status.RecoveryCommand
+	}
+	if command == "" {
 		return steps
 	}
-	return append(steps, conditions.Run("Only if the nodes are permanently lost, restore without them, which loses all writes that have "+
-		"not reached the object store. Exclude each lost node with --without, and run this command, which shows its plan first",
-		c.OfflineCommand)...)
-}
-
-// memberItems reports unhealthy members while Ready does not, as when Ready describes the wait for a snapshot.
-func (c *Summary) memberItems() []Item {
-	var names []string
-	for _, m := range c.Members {
-		if m.State.Severity == Bad {
-			names = append(names, cmp.Or(m.Name, string(m.ID)))
-		}
-	}
-	if len(names) == 0 || c.Down() || c.hasReadyWarning {
-		return nil
-	}
-	text := "Unhealthy: " + strings.Join(names, ", ") + "."
-	return []Item{{State: State{Warn, "Not all members are healthy"}, Text: text, Object: c.object}}
+	return append(steps, conditions.Run(when+", and run this command, which shows its plan first", command)...)
 }
 
 // IsStopped reports whether the cluster has no quorum on purpose, because it is hibernated or decommissioned.
 func (c *Summary) IsStopped() bool { return c.State.Severity == Off && c.State != unknownState }
 
-func (c *Summary) backupItems() (out []Item) {
-	for _, b := range c.Backups {
-		add := func(what, text string, steps ...v1alpha1.ProblemStep) {
-			out = append(out, Item{State: State{Warn, "Backup " + b.Object.GetName() + what}, Text: text, Object: b.Object, steps: steps})
-		}
-		if b.Failure != "" {
-			add(" is failing", b.Failure)
-		} else if isOverdue(b.Object) && !c.IsStopped() {
-			add(" is overdue", "A scheduled snapshot is missing or not verified.",
-				conditions.Run("To take one, run", commandFor(b.Object, "quorate", "backup", "now"))...)
-		}
-		if r := b.Recording; r != nil && r.State.Severity <= Warn {
-			add(": "+strings.ToLower(r.State.Label), r.Message)
-		}
-		if b.restorable.Time.IsZero() && len(b.Newest) > 0 && c.State != BeingRestored {
-			add(" has no default for a restore", "A restore may have to name its snapshot.",
-				conditions.Run("To list the snapshots, run", commandFor(b.Object, "quorate", "backup", "list"))...)
-		}
-	}
-	return out
-}
-
 // nearQuota is the share of the quota at which the alert QuorateNearQuota fires.
 const nearQuota = 0.8
 
-// otherItems returns the problems that no condition reports.
-func (c *Summary) otherItems(doctor string) (out []Item) {
-	add := func(title, text string, steps ...v1alpha1.ProblemStep) {
-		out = append(out, Item{State: State{Warn, title}, Text: text, Object: c.object, steps: steps})
+const unknownTitle = "The state is unknown"
+
+// addDerivedProblems adds the problems that follow from other fields than conditions. doctor is the command that checks the installation.
+func (c *Summary) addDerivedProblems(doctor string) {
+	if c.State == unknownState && c.Since.IsZero() && !c.isReported(c.object, v1alpha1.ConditionQuorate) {
+		steps := conditions.Run("If that lasts, check that a manager serves this namespace", doctor)
+		c.warn(c.object, "NotReported", unknownTitle, c.Why, steps...)
+	}
+	var unhealthy []string
+	for _, m := range c.Members {
+		if m.State.Severity == Bad {
+			unhealthy = append(unhealthy, cmp.Or(m.Name, string(m.ID)))
+		}
+	}
+	if len(unhealthy) > 0 && !c.Down() && !c.isReported(c.object, v1alpha1.ConditionReady) { // Ready may describe the wait for a snapshot.
+		c.warn(c.object, v1alpha1.ReasonMemberUnhealthy, "Not all members are healthy", "Unhealthy: "+strings.Join(unhealthy, ", ")+".")
+	}
+	for _, b := range c.Backups {
+		c.addBackupProblems(b)
 	}
 	if c.space.Quota > 0 && float64(c.space.Size) > nearQuota*float64(c.space.Quota) {
-		add("The database is near its quota",
+		c.warn(c.object, "NearQuota", "The database is near its quota",
 			"If most of it is in use, delete keys, keep less history with spec.etcd.autoCompaction, or increase spec.etcd.quota.")
 	}
 	if c.isOutdated {
-		add("The status is out of date", "The manager has not finished a check with the current spec.",
+		c.warn(c.object, "StatusOutdated", "The status is out of date", "The manager has not finished a check with the current spec.",
 			conditions.Run("If that lasts, run", doctor)...)
 	}
 	if len(c.deniedKinds) > 0 {
-		add("The status is incomplete", DescribeDenied(c.deniedKinds))
+		c.warn(c.object, "StatusIncomplete", "The status is incomplete", DescribeDenied(c.deniedKinds))
 	}
-	return out
+}
+
+// isReported reports whether a condition of an object is a problem, and not work in progress.
+func (c *Summary) isReported(o client.Object, condition string) bool {
+	return slices.ContainsFunc(c.reported, func(p Problem) bool {
+		return p.On == o && p.Has(condition) && p.Severity != v1alpha1.SeverityInfo
+	})
+}
+
+func (c *Summary) addBackupProblems(b Backup) {
+	o, name := b.Object, "Backup "+b.Object.GetName()
+	c.addStatus(o, o.BackupStatus().Problems, o.BackupStatus().Conditions)
+	if isOverdue(o) && !c.IsStopped() && !c.isReported(o, v1alpha1.ConditionReady) {
+		c.warn(o, "Overdue", name+" is overdue", "A scheduled snapshot is missing or not verified.",
+			conditions.Run("To take one, run", commandFor(o, "quorate", "backup", "now"))...)
+	}
+	if r := b.Recording; r != nil && r.State == recordingBehind {
+		c.warn(o, "RecordingBehind", name+": recording is behind", r.Message)
+	}
+	if b.restorable.Time.IsZero() && len(b.Newest) > 0 && c.State != BeingRestored {
+		c.warn(o, "NoDefaultSnapshot", name+" has no default for a restore", "A restore may have to name its snapshot.",
+			conditions.Run("To list the snapshots, run", commandFor(o, "quorate", "backup", "list"))...)
+	}
 }
 
 // DescribeDenied says that the user may not list some kinds.

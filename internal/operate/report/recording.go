@@ -49,7 +49,7 @@ func RecordingOf(b v1alpha1.Backup, limit int) *Recording {
 	case r.Until != nil &&
 		Now().Sub(r.Until.Time) > cmp.Or(b.BackupSpec().Continuous.Interval.Duration, v1alpha1.DefaultContinuousInterval)+behindAfter:
 		// The condition stays True if no manager runs.
-		r.State, r.Message = State{Warn, "Recording is behind"}, "Recent changes have not reached the object store."
+		r.State, r.Message = recordingBehind, "Recent changes have not reached the object store."
 	default:
 		r.State = State{Good, "Recording"}
 	}
@@ -60,6 +60,8 @@ func RecordingOf(b v1alpha1.Backup, limit int) *Recording {
 	}
 	return r
 }
+
+var recordingBehind = State{Warn, "Recording is behind"}
 
 // behindAfter is how much later than its interval an upload may be reported.
 const behindAfter = 5 * time.Minute

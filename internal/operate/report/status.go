@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -23,7 +22,7 @@ type Status struct {
 	Exceptions []Exception `json:"exceptions,omitempty"`
 }
 
-// Cluster is a summary with every problem, and with states that say how far they can be trusted.
+// Cluster is a summary with states that say how far they can be trusted.
 type Cluster struct {
 	Summary
 	// Label is the label of the state. Unless IsCurrent is set, the label says that it is unconfirmed or out of date.
@@ -34,7 +33,6 @@ type Cluster struct {
 	Space        Space         `json:"space,omitzero"`
 	RestorePoint RestorePoint  `json:"restorePoint,omitzero"`
 	Running      []string      `json:"running,omitempty"`
-	Problems     []Problem     `json:"problems"`
 	// Work has the texts and the commands of Running.
 	Work []v1alpha1.ProblemStep `json:"-"`
 }
@@ -70,26 +68,11 @@ func StatusOf(in *Inventory, manager Manager) Status {
 	for _, summary := range in.Summaries() {
 		s.Clusters = append(s.Clusters, clusterOf(summary, manager))
 	}
-	slices.SortStableFunc(s.Clusters, func(a, b Cluster) int {
-		return cmp.Or(cmp.Compare(a.worstSeverity(), b.worstSeverity()), cmp.Compare(a.State.Severity, b.State.Severity))
-	})
 	return s
 }
 
-func (c *Cluster) worstSeverity() Severity {
-	switch {
-	case len(c.Problems) > 0:
-		return min(c.State.Severity, Warn)
-	case len(c.Running) > 0:
-		return min(c.State.Severity, Busy)
-	}
-	return c.State.Severity
-}
-
 func clusterOf(s *Summary, manager Manager) Cluster {
-	c := Cluster{
-		Summary: *s, Label: s.State.Label, Space: s.space, RestorePoint: s.newestBackup().restorable, Problems: s.Problems(manager.doctor),
-	}
+	c := Cluster{Summary: *s, Label: s.State.Label, Space: s.space, RestorePoint: s.newestBackup().restorable}
 	switch {
 	case s.State == unknownState:
 	case manager.State == ManagerAbsent:
@@ -106,15 +89,12 @@ func clusterOf(s *Summary, manager Manager) Cluster {
 		isLeader := m.Leader && c.MayFail != nil
 		c.MemberStates = append(c.MemberStates, MemberState{m.Name, m.ID, m.State.Label, m.Role, isLeader, m.Version, m.DatabaseSize})
 	}
-	work := append(conditions.Do(s.Activity), s.work...)
-	for _, step := range work {
-		text := describeStep(step)
-		isRepeated := slices.Contains(c.Running, text) || slices.ContainsFunc(c.Problems, func(p Problem) bool { return p.Reports(text) }) ||
-			slices.ContainsFunc(work, func(other v1alpha1.ProblemStep) bool {
-				return len(other.Text) > len(text) && includes(other.Text, text)
-			})
-		if !isRepeated && manager.State != ManagerAbsent {
-			c.Running, c.Work = append(c.Running, text), append(c.Work, s.partsOf(step)...)
+	if manager.State == ManagerAbsent {
+		return c
+	}
+	for _, p := range append([]v1alpha1.Problem{conditions.Plain(s.Activity)}, s.work...) {
+		if p.Message != "" {
+			c.Running, c.Work = append(c.Running, p.Message), append(c.Work, partsOf(p)...)
 		}
 	}
 	return c
@@ -123,11 +103,10 @@ func clusterOf(s *Summary, manager Manager) Cluster {
 // maxDetailBeforeSteps is about one row. A longer detail, such as a crash message, would push the steps down the screen.
 const maxDetailBeforeSteps = 90
 
-// partsOf separates the commands of a message from its text, if the status has the message's parts.
-func (c *Summary) partsOf(step v1alpha1.ProblemStep) []v1alpha1.ProblemStep {
-	p := conditions.FindProblem(problemsOf(c.object), step.Text)
+// partsOf separates the commands of a message from its text.
+func partsOf(p v1alpha1.Problem) []v1alpha1.ProblemStep {
 	if len(p.Steps) == 0 {
-		return []v1alpha1.ProblemStep{step}
+		return conditions.Do(p.Message)
 	}
 	lead, below := v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail, Risk: p.Risk}, ""
 	if len(p.Detail) > maxDetailBeforeSteps {

@@ -32,50 +32,54 @@ type Summary struct {
 	Overrides []Override `json:"overrides,omitempty"`
 	// Connection says how a client connects to an Etcd.
 	Connection *v1alpha1.Connection `json:"connection,omitempty"`
+	// Problems has each problem of the cluster and of its objects once, the worst first.
+	Problems []Problem `json:"problems"`
 
 	State State     `json:"-"`
 	Since time.Time `json:"-"`
 	// NoBackup is the text to show if LastBackup is zero.
-	NoBackup  string      `json:"-"`
-	Attention []Item      `json:"-"`
-	Count     guard.Count `json:"-"`
-	Learners  int         `json:"-"`
+	NoBackup string      `json:"-"`
+	Count    guard.Count `json:"-"`
+	Learners int         `json:"-"`
 	// IsExternal is set for the cluster of an ExternalEtcdBackup, whose quorum is always unknown.
 	IsExternal bool `json:"-"`
 
 	Members []Member `json:"-"`
 	Backups []Backup `json:"-"`
-	// Conditions has the conditions that are not in Attention, and an Etcd's status.lastErrors.
-	Conditions []Item `json:"-"`
-	// ActivityDetail explains Activity.
-	ActivityDetail string `json:"-"`
+	// Operations are an Etcd's operations that have not ended.
+	Operations []*v1alpha1.EtcdOperation `json:"-"`
 	// OfflineCommand restores a TalosCluster, or resumes its paused restore, without the Kubernetes API.
 	OfflineCommand string `json:"-"`
 
-	object client.Object
-	space  Space
-	// work has the messages about work in progress, and warnings has the problems of machines and operations.
-	work     []v1alpha1.ProblemStep
-	warnings []Item
+	object     client.Object
+	space      Space
+	conditions []metav1.Condition
+	// reported has every description of a problem or of work in progress. listProblems turns it into Problems and work.
+	reported []Problem
+	work     []v1alpha1.Problem
 	// deniedKinds are the kinds of the cluster's objects that the user may not list.
 	deniedKinds []string
 	// isOutdated is set if the manager has not checked the cluster with its current spec, or has failed to.
 	isOutdated bool
-	// isRestoring is set while a Talos restore is in progress.
+	// isRestoring is set while a restore or a quorum recovery is pending or running.
 	isRestoring bool
-	// hasReadyWarning is set if the Ready condition reports a problem, and not requested work.
-	hasReadyWarning bool
 }
 
 // Down reports whether the cluster has lost its quorum unexpectedly.
 func (c *Summary) Down() bool { return c.State.Severity == Bad }
 
+// HasLostQuorum reports whether the cluster is down, has had a quorum, and has no operation that may bring the quorum back.
+func (c *Summary) HasLostQuorum() bool {
+	e, isEtcd := c.object.(*v1alpha1.Etcd)
+	return c.Down() && !c.isRestoring && (!isEtcd || e.Status.ClusterID != "")
+}
+
 // Urgency returns the worst severity among the cluster's state, problems and activity.
 func (c *Summary) Urgency() Severity {
 	switch {
-	case len(c.Attention) > 0 || c.BackupLate || c.Quorate == metav1.ConditionUnknown && !c.IsExternal:
+	case len(c.Problems) > 0:
 		return min(c.State.Severity, Warn)
-	case c.Activity != "":
+	case c.Activity != "" || len(c.work) > 0:
 		return min(c.State.Severity, Busy)
 	}
 	return c.State.Severity
@@ -84,6 +88,14 @@ func (c *Summary) Urgency() Severity {
 // BeingRestored is the state of a cluster that is down because of a requested restore, unless the restore has stalled.
 var BeingRestored = State{Busy, "Being restored"}
 
+// These are the states of an Etcd whose members are starting, and have no quorum yet.
+var forming, resuming = State{Busy, "Forming"}, State{Busy, "Resuming"}
+
+// compareUrgency orders clusters, the most urgent first.
+func compareUrgency(a, b *Summary) int {
+	return cmp.Or(cmp.Compare(a.Urgency(), b.Urgency()), cmp.Compare(a.State.Severity, b.State.Severity))
+}
+
 func summarize(o client.Object, conditions []metav1.Condition, members []v1alpha1.EtcdMember) *Summary {
 	quorate := cmp.Or(meta.FindStatusCondition(conditions, v1alpha1.ConditionQuorate), &metav1.Condition{
 		Status: metav1.ConditionUnknown, Message: "The controller has not reported yet.",
@@ -91,7 +103,7 @@ func summarize(o client.Object, conditions []metav1.Condition, members []v1alpha
 	c := &Summary{
 		Kind: operate.KindOf(o), Namespace: o.GetNamespace(), Name: o.GetName(), NoBackup: "No backup", object: o,
 		isOutdated: isOutdated(o, quorate),
-		Quorate:    quorate.Status, Why: quorate.Message, Since: quorate.LastTransitionTime.Time, Attention: attentionItems(o, conditions),
+		Quorate:    quorate.Status, Why: quorate.Message, Since: quorate.LastTransitionTime.Time, conditions: conditions,
 	}
 	var listed []guard.Member
 	for _, m := range members {
@@ -146,7 +158,7 @@ func memberState(c *Summary, m v1alpha1.EtcdMember) State {
 		return c.State
 	case c.Count.Healthy == 0:
 		return unknownState // Without quorum etcd returns no member list, so no member was checked.
-	case !m.Started, !m.Healthy && c.State == BeingRestored:
+	case !m.Started, !m.Healthy && (c.State == BeingRestored || c.State == resuming):
 		return State{Busy, "Starting"}
 	case !m.Healthy:
 		return State{Bad, "Unhealthy"}

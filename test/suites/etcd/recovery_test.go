@@ -240,7 +240,7 @@ func TestRestoreAfterEveryVolumeIsLost(t *testing.T) {
 	p.destroy(0)
 	p.shows("--without-undo")
 	p.quorate(recoverLine, 1, "No member has any data left")
-	p.quorate(restoreLine, 1, "the safety snapshot of the current data failed")
+	p.quorate(restoreLine, 1, "no safety snapshot can be taken")
 	p.quorate(restoreLine+" --without-undo", 0)
 	p.kept()
 }

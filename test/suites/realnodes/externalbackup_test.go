@@ -177,7 +177,7 @@ func (e *hostedEtcd) awaitAdvice(t *testing.T, program string, heldFor time.Dura
 		if c == nil || c.Reason != v1alpha1.ReasonHeldByRestore || time.Since(c.LastTransitionTime.Time) < heldFor {
 			return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))
 		}
-		steps := conditions.FindProblem(got.Status.Problems, c.Message).Steps
+		steps := conditions.ProblemOf(got.Status.Problems, *c).Steps
 		first := slices.IndexFunc(steps, func(step v1alpha1.ProblemStep) bool { return step.Command != "" })
 		if first < 0 || !strings.HasPrefix(steps[first].Command, program) {
 			return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -34,6 +35,10 @@ type changeDialog struct {
 	// Plan is shown instead of the effect if the change creates an EtcdOperation.
 	Plan    *operate.EtcdPlan `json:"plan,omitempty"`
 	Volumes []fact            `json:"-"`
+	// Command shows the same plan on the command line, which has the flags that the plan mentions.
+	Command string `json:"-"`
+	// Token tells a form that is sent twice from two forms.
+	Token string `json:"-"`
 
 	// noun is what Confirm is the name of, such as "machine".
 	noun string
@@ -42,6 +47,8 @@ type changeDialog struct {
 	Namespace string `json:"-"`
 	Path      string `json:"-"`
 	Back      link   `json:"-"`
+	// BackText replaces "Cancel" on the button that makes no change.
+	BackText string `json:"-"`
 }
 
 // HasError reports whether the top of the dialog already shows a reason for a refusal.
@@ -66,6 +73,14 @@ func change[T any, O interface {
 	client.Object
 }](s *server, build func(O) (*changeDialog, error)) view {
 	return func(r *http.Request) (*page, error) {
+		token := r.PostFormValue("token")
+		if r.Method == http.MethodPost { // A second click must find what the first one has done.
+			s.submitting.Lock()
+			defer s.submitting.Unlock()
+			if next, ok := s.submitted[token]; ok && token != "" {
+				return &page{next: next, data: struct{}{}}, nil
+			}
+		}
 		o := O(new(T))
 		if err := s.kube.Get(r.Context(), keyOf(r), o); err != nil {
 			return nil, err
@@ -79,9 +94,11 @@ func change[T any, O interface {
 			shown = append(shown, cmp.Or(q.subject, c.change.Effect)...)
 		}
 		q.Namespace, q.Path, q.Back, q.Seen = o.GetNamespace(), r.URL.RequestURI(), pageOf(o), fmt.Sprintf("%.8x", sha256.Sum256(shown))
+		q.Token = rand.Text()
 		p := &page{Template: "change", Body: q, Title: q.Title, Breadcrumbs: []link{q.Back}, data: q}
 		if r.Method == http.MethodPost {
 			if p.status, err = q.submit(r, s.kube); err == nil {
+				s.submitted[token] = q.Back.Path
 				return &page{next: q.Back.Path, data: struct{}{}}, nil
 			}
 			q.Errors = operate.Reasons(err)
@@ -132,6 +149,8 @@ func pageOf(o client.Object) link {
 	switch o := o.(type) {
 	case *v1alpha1.EtcdBackup:
 		return link{o.Spec.EtcdRef.Name, pathTo("Etcd", o.Namespace, o.Spec.EtcdRef.Name)}
+	case *v1alpha1.EtcdOperation:
+		return link{o.Spec.EtcdRef.Name, pathTo("Etcd", o.Namespace, o.Spec.EtcdRef.Name)}
 	case *v1alpha1.TalosMachine:
 		return clusterLink(o.Namespace, o.Spec.ClusterRef.Name)
 	case *v1alpha1.TalosEtcdBackup:
@@ -169,6 +188,12 @@ func confirmDialog(action string, c operate.Change) *changeDialog {
 func deleteDialog(m *v1alpha1.TalosMachine) (*changeDialog, error) {
 	q := confirmDialog("Delete "+m.Name, operate.DeleteMachine(m))
 	q.Confirm, q.noun = m.Name, "machine"
+	return q, nil
+}
+
+func cancelDialog(op *v1alpha1.EtcdOperation) (*changeDialog, error) {
+	q := confirmDialog("Cancel operation "+op.Name, operate.Cancel(op))
+	q.BackText = "Back"
 	return q, nil
 }
 

@@ -20,8 +20,8 @@ import (
 type details struct {
 	*summary
 	// Outage is the problem of a cluster that is down, and Attention has all other problems.
-	Outage                statusItem
-	Attention, Conditions []statusItem
+	Outage    statusItem
+	Attention []statusItem
 
 	Facts     []fact
 	Ledger    []v1alpha1.RemovedMember
@@ -30,12 +30,10 @@ type details struct {
 	Staleness staleness
 	// Exceptions are those that can apply in the cluster's namespace.
 	Exceptions []report.Exception
-	// RestorePath is the page of the Talos restore that is in progress.
-	RestorePath string
-	// Recovering is set during the restore or quorum recovery of an Etcd.
-	Recovering bool
-	// Command is an Etcd's status.recoveryCommand, unless the console's own recovery does the same.
-	Command string
+	// ActivityDetail explains the activity. RestorePath is the page of the Talos restore that is in progress.
+	ActivityDetail, RestorePath string
+	// CanRecover is set for an Etcd that has lost its quorum, unless its recovery needs options that only the command line has.
+	CanRecover bool
 	// SaveCommand writes the latest state of an external cluster to a file.
 	SaveCommand string
 
@@ -74,7 +72,9 @@ func (s *server) talosCluster(r *http.Request) (*page, error) {
 	for _, op := range f.Operations {
 		d.Restores = append(d.Restores, statusItem{State: phaseOf(&op), Since: operate.RequestedAt(&op), Action: link{op.Name, pathOf(&op)}})
 		if !operate.HasStopped(&op) {
-			d.ActivityDetail, d.RestorePath = operate.Message(&op), pathOf(&op)
+			if d.RestorePath = pathOf(&op); d.ProblemOf(&op, v1alpha1.ConditionStalled) == nil {
+				d.ActivityDetail = operate.Message(&op)
+			}
 			s.watch(&op, nil) // The watch reads its Secrets now, before the API server goes down.
 		}
 	}
@@ -97,12 +97,20 @@ func (s *server) clusterPage(ctx context.Context, d *details, objects ...client.
 	if d.Exceptions, err = report.ReadExceptions(ctx, s.kube, d.Namespace); err != nil {
 		d.Unknown = append(d.Unknown, "Cannot "+err.Error()+".")
 	}
+	d.Exceptions = slices.DeleteFunc(d.Exceptions, func(e report.Exception) bool { return !mayApply(e, objects) })
 	d.Staleness = s.staleness(ctx)
-	d.showProblemsOnce()
+	d.showProblems()
 	return &page{
 		Template: "cluster", Body: d, Title: d.Name + ": " + strings.ToLower(d.State.Label), Breadcrumbs: []link{{Text: d.Name}},
 		Live: true, data: operate.ForOutput(objects[0]),
 	}
+}
+
+// mayApply reports whether an exception may be for one of these objects, or for a pod or a PVC that is named after one.
+func mayApply(e report.Exception, objects []client.Object) bool {
+	return len(e.Names) == 0 || slices.ContainsFunc(objects, func(o client.Object) bool {
+		return slices.ContainsFunc(e.Names, func(name string) bool { return strings.Contains(name, o.GetName()) })
+	})
 }
 
 func detailsOf(c *report.Summary) *details {

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -31,7 +30,7 @@ const maxDown = 5
 func (s *server) clusters(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	defer cancel()
-	var in report.Inventory
+	in := report.Inventory{Installation: s.Installation}
 	namespace := s.Namespace
 	err := in.ReadAll(ctx, s.kube, namespace)
 	if namespace == "" && apierrors.IsForbidden(err) {
@@ -57,13 +56,15 @@ func overviewOf(in *report.Inventory, find string) *overview {
 	for _, c := range in.Summaries() {
 		all = append(all, &summary{c})
 	}
-	slices.SortStableFunc(all, func(a, b *summary) int { return cmp.Compare(a.Urgency(), b.Urgency()) })
 	managed := slices.DeleteFunc(slices.Clone(all), func(c *summary) bool { return c.IsExternal })
 	o := &overview{Clusters: []*summary{}, Find: find, Unknown: in.Unknown()}
-	states := map[string]int{}
+	states, withProblems := map[string]int{}, 0
 	for _, c := range all {
 		word, _, _ := strings.Cut(c.State.Label, ",")
 		states[strings.ToLower(word)]++
+		if len(c.Problems) > 0 {
+			withProblems++
+		}
 		if c.Down() && len(o.Down) < maxDown {
 			o.Down = append(o.Down, c)
 		}
@@ -93,6 +94,9 @@ func overviewOf(in *report.Inventory, find string) *overview {
 		o.Headline = fmt.Sprintf("%d of %s quorate", states["quorate"], format.Count(len(managed), "managed cluster is", "managed clusters are"))
 	default:
 		o.Headline = fmt.Sprintf("%d of %s quorate", states["quorate"], format.Count(len(all), "cluster is", "clusters are"))
+	}
+	if withProblems > 0 && len(o.Down) == 0 {
+		o.Headline += "; " + format.Count(withProblems, "cluster needs", "clusters need") + " attention"
 	}
 	return o
 }

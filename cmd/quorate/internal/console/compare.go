@@ -55,6 +55,7 @@ type compareForm struct {
 	Path, Namespace, Backup string
 	Snapshots               []operate.Snapshot
 	From, To, Prefix        string
+	Errors                  []string
 }
 
 // compareFormOf selects the request's snapshots, or else the two newest that were taken.
@@ -83,21 +84,20 @@ func compare[T any, B interface {
 		if err := s.kube.Get(ctx, keyOf(r), b); err != nil {
 			return nil, err
 		}
+		form := compareFormOf(r, b)
 		// Keys can be as sensitive as values, so each comparison reads the Secrets with the user's permissions.
 		keys, err := keyring.OfBackup(ctx, s.kube, b)
 		if err != nil {
-			return nil, err
+			return s.refuseComparison(form, err)
 		}
 		from, err := s.openStore(ctx, s.kube, b)
-		if err != nil {
-			return nil, err
-		}
-		form := compareFormOf(r, b)
 		switch {
+		case err != nil:
+			return s.refuseComparison(form, err)
 		case r.Method != http.MethodPost:
 			return form.page("compare", form, form.Snapshots), nil
 		case form.From == "" || form.To == "" || form.From == form.To:
-			return nil, requestError{http.StatusBadRequest, "Choose two different snapshots."}
+			return s.refuseComparison(form, requestError{http.StatusBadRequest, "Choose two different snapshots."})
 		}
 		c := s.startComparison(&comparison{compareForm: form, backup: b, repository: backups.OpenFor(b, from, keys)})
 		if !c.ready(r) || !wantsData(r) {
@@ -105,6 +105,10 @@ func compare[T any, B interface {
 		}
 		return &page{next: c.path, data: c.result, status: http.StatusCreated}, c.err
 	}
+}
+
+func (s *server) refuseComparison(form compareForm, err error) (*page, error) {
+	return s.refuse(form.page("compare", &form, nil), &form.Errors, err)
 }
 
 // comparison computes and keeps the differences between two snapshots. It outlasts the request that starts it.
@@ -293,8 +297,10 @@ func (s *server) showComparison(r *http.Request) (*page, error) {
 		return nil, requestError{http.StatusNotFound, "This comparison has expired. Open the cluster and choose the snapshots again."}
 	}
 	c := all[i]
-	if c.ready(r) {
-		return c.page("comparison", comparisonPage{comparison: c, Result: c.result}, c.result), c.err
+	if isReady := c.ready(r); isReady && c.err != nil {
+		return s.refuseComparison(c.compareForm, c.err)
+	} else if isReady {
+		return c.page("comparison", comparisonPage{comparison: c, Result: c.result}, c.result), nil
 	}
 	p := c.page("comparison", comparisonPage{comparison: c, Progress: c.report.Load()}, nil)
 	p.Live, p.InProgress, p.Awaited = true, true, true

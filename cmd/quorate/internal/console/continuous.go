@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -21,13 +22,16 @@ type targetForm struct {
 	// IsTalos is set if the form starts a plan, which needs a POST.
 	IsTalos   bool
 	Recording *report.Recording
+	// Sent has the fields of a form that is shown again, because of Errors.
+	Sent   url.Values
+	Errors []string
 }
 
-// targetPage shows the form for the backup that the request's path names.
+// targetPage shows the form for the backup that the request's path names. invalid is why the request's fields were not accepted, or nil.
 func targetPage[T any, B interface {
 	*T
 	v1alpha1.Backup
-}](s *server) view {
+}](s *server, invalid error) view {
 	return func(r *http.Request) (*page, error) {
 		b, key := B(new(T)), keyOf(r)
 		key.Name = r.PathValue("backup")
@@ -37,11 +41,16 @@ func targetPage[T any, B interface {
 		if b.BackupSpec().ClusterRef.Name != keyOf(r).Name {
 			return nil, requestError{http.StatusNotFound, fmt.Sprintf("Backup %s belongs to another cluster.", key.Name)}
 		}
-		f := targetForm{
+		f := &targetForm{
+			Sent:    r.Form,
 			Cluster: pageOf(b), Path: r.URL.Path, Namespace: key.Namespace, Backup: key.Name, Recording: report.RecordingOf(b, maxSnapshots),
 		}
 		_, f.IsTalos = any(b).(*v1alpha1.TalosEtcdBackup)
-		return dialogPage("target", f.Cluster, f, cmp.Or(b.BackupStatus().Continuous, &v1alpha1.ContinuousStatus{})), nil
+		p := dialogPage("target", f.Cluster, f, cmp.Or(b.BackupStatus().Continuous, &v1alpha1.ContinuousStatus{}))
+		if invalid != nil {
+			return s.refuse(p, &f.Errors, invalid)
+		}
+		return p, nil
 	}
 }
 

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net/http"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -21,7 +23,7 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 	if err := s.kube.Get(ctx, keyOf(r), e); err != nil {
 		return nil, err
 	}
-	var in report.Inventory
+	in := report.Inventory{Installation: s.Installation}
 	if err := in.Read(ctx, s.kube, e.Namespace, &in.EtcdBackups, &in.EtcdOperations); err != nil {
 		return nil, err
 	}
@@ -30,21 +32,28 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 	if space := e.Status.Space; space.Size != nil && space.InUse != nil && space.Quota != nil {
 		d.Facts = append(d.Facts, fact{"Database", fmt.Sprintf("%s of %s, %s in use", space.Size, space.Quota, space.InUse)})
 	}
-	if guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum}).Blocked != "" {
-		d.Command = e.Status.RecoveryCommand
+	d.CanRecover = d.HasLostQuorum() && (e.Status.RecoveryCommand == "" ||
+		guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum}).Blocked == "")
+	if c := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReconciling); c != nil && d.ProblemOf(e, c.Type) == nil {
+		d.ActivityDetail = c.Message
 	}
-	d.Unknown, d.Restores, d.Recovering = in.Unknown(), operationItems(in.OperationsOf(e)), e.Status.Recovery != nil
+	d.Unknown, d.Restores = in.Unknown(), d.operationItems(in.OperationsOf(e))
 	return s.clusterPage(ctx, d, e), nil
 }
 
 // operationItems returns an Etcd's newest operations. They need no page of their own, because the Kubernetes API
 // stays available while they run.
-func operationItems(newestFirst []*v1alpha1.EtcdOperation) (out []statusItem) {
+func (d *details) operationItems(newestFirst []*v1alpha1.EtcdOperation) (out []statusItem) {
 	for _, op := range newestFirst {
 		n := statusItem{
 			State: report.Busy.State(operate.EtcdPhase(op)),
 			Text:  op.Status.Message, Since: op.CreationTimestamp.Time,
 			Action: link{Text: op.Name}}
+		if p := d.ProblemOf(op, v1alpha1.ConditionStalled); p != nil {
+			n.Text = p.Reference()
+		} else if !op.Ended() {
+			n.Text = "" // The top of the page has it.
+		}
 		switch op.Status.Phase {
 		case v1alpha1.PhaseCompleted:
 			n.Severity = report.Good
@@ -56,19 +65,33 @@ func operationItems(newestFirst []*v1alpha1.EtcdOperation) (out []statusItem) {
 	return out[:min(len(out), report.MaxRecent)]
 }
 
+// etcdBackupDialog refuses a snapshot of a hibernated Etcd, which would wait until the Etcd resumes.
+func (s *server) etcdBackupDialog(r *http.Request) (*page, error) {
+	return change(s, func(b *v1alpha1.EtcdBackup) (*changeDialog, error) {
+		q, err := backupDialog(b)
+		var e v1alpha1.Etcd
+		key := client.ObjectKey{Namespace: b.Namespace, Name: b.Spec.EtcdRef.Name}
+		if s.kube.Get(r.Context(), key, &e) == nil && ptr.Deref(e.Spec.Replicas, 0) == 0 {
+			c := &q.Choices[0].change
+			*c = c.Refused("The Etcd is hibernated, so no member can provide a snapshot. Scale the Etcd first.")
+		}
+		return q, err
+	})(r)
+}
+
 // etcdOperationDialog shows the plan of an EtcdOperation and creates the operation. It restores the snapshot
 // that the path names or the target that the query has, or recovers the quorum if the path names no backup.
 func (s *server) etcdOperationDialog(r *http.Request) (*page, error) {
 	target, err := targetOf(r)
 	if err != nil {
-		return nil, err
+		return targetPage[v1alpha1.EtcdBackup](s, err)(r)
 	}
 	request := operate.EtcdRequest{Backup: r.PathValue("backup"), Snapshot: r.PathValue("snapshot"), Target: target}
 	if request.RecoverQuorum = request.Backup == ""; !request.RecoverQuorum && request.Snapshot == "" && target == nil {
 		if r.Method == http.MethodPost {
-			return nil, errNoTarget
+			err = errNoTarget
 		}
-		return targetPage[v1alpha1.EtcdBackup](s)(r)
+		return targetPage[v1alpha1.EtcdBackup](s, err)(r)
 	}
 	return change(s, func(e *v1alpha1.Etcd) (*changeDialog, error) {
 		plan, err := operate.PlanEtcd(r.Context(), s.kube, e, request)
@@ -82,6 +105,13 @@ func (s *server) etcdOperationDialog(r *http.Request) (*page, error) {
 			subject, _ := json.Marshal([]any{plan.Order, plan.Steps, plan.Abandoned})
 			q.subject = string(subject)
 		}
+		chosen := plan.Order // A blocked plan has no snapshot.
+		if !request.RecoverQuorum {
+			chosen.Restore = &v1alpha1.SnapshotChoice{
+				BackupRef: v1alpha1.LocalRef{Name: request.Backup}, Snapshot: v1alpha1.SnapshotName(request.Snapshot), Target: target,
+			}
+		}
+		q.Command = guard.RestoreCommand{Namespace: e.Namespace, Spec: chosen}.Plan()
 		for _, d := range plan.Members {
 			q.Volumes = append(q.Volumes, fact{d.Name, operate.DiskText(d)})
 		}

@@ -17,7 +17,7 @@ func (s *server) externalCluster(r *http.Request) (*page, error) {
 	if err := s.kube.Get(ctx, keyOf(r), b); err != nil {
 		return nil, err
 	}
-	d := detailsOf(report.SummarizeExternal(b))
+	d := detailsOf(report.SummarizeExternal(b, s.Installation))
 	for _, endpoint := range b.Spec.Endpoints {
 		d.Facts = append(d.Facts, fact{"Endpoint", string(endpoint)})
 	}

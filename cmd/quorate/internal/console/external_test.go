@@ -33,7 +33,7 @@ func TestExternalCluster(t *testing.T) {
 	b.Status.Conditions = append(b.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionClusterReplaced, Status: metav1.ConditionTrue})
 	b.Status.EarlierEtcds = []v1alpha1.EarlierEtcd{{Revision: 77}}
 	must(t, s.kube.Create(t.Context(), &b))
-	s.send(asHTML, "/", nil, http.StatusOK, path, "Backed up", "1 item needs")
+	s.send(asHTML, "/", nil, http.StatusOK, path, "Backed up", "plane was restored or replaced")
 	body, _ := s.send(asHTML, path, nil, http.StatusOK, "192.0.2.10", "Taken", "100 to 200", path+"/now", "plane was restored or replaced", "revision 77", "backup save externaletcdbackup/plane")
 	for _, untrue := range []string{"/restore", "etcd members", "earlier Etcd"} {
 		if strings.Contains(body, untrue) {
@@ -50,12 +50,12 @@ func TestExternalCluster(t *testing.T) {
 func TestExternalClustersHaveNoQuorumToCount(t *testing.T) {
 	var in report.Inventory
 	in.External.Items = []v1alpha1.ExternalEtcdBackup{externalBackup("a", metav1.ConditionTrue), externalBackup("b", metav1.ConditionFalse)}
-	if o := overviewOf(&in, ""); o.Headline != "1 of 2 clusters are backed up" || o.Clusters[0].Name != "b" {
+	if o := overviewOf(&in, ""); o.Headline != "1 of 2 clusters are backed up; 1 cluster needs attention" || o.Clusters[0].Name != "b" {
 		t.Errorf("got %q, with %s first", o.Headline, o.Clusters[0].Name)
 	}
 	in.Etcds.Items = []v1alpha1.Etcd{{ObjectMeta: metav1.ObjectMeta{Name: "orders"}}}
 	in.Etcds.Items[0].Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}}
-	if o := overviewOf(&in, ""); o.Headline != "orders is quorate" {
+	if o := overviewOf(&in, ""); o.Headline != "orders is quorate; 1 cluster needs attention" {
 		t.Errorf("got %q", o.Headline)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/format"
+	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/operate/report"
 	"github.com/quorate/quorate/internal/restore/listed"
 )
@@ -28,6 +29,7 @@ var formats = template.FuncMap{
 	"count":   format.Count,
 	"flags":   func(command string) []string { return strings.Split(command, " --") },
 	"path":    pathOf,
+	"phase":   operate.EtcdPhase,
 	"earlier": listed.DescribeEarlier,
 	"period":  conditions.WithPeriod,
 }

@@ -158,6 +158,17 @@ func statusOf(err error) int {
 	return http.StatusBadGateway
 }
 
+// refuse returns to a form with the reason why it was not accepted.
+func (s *server) refuse(form *page, shown *[]string, err error) (*page, error) {
+	t := s.troubleOf(err)
+	if t.isTransient() {
+		return nil, err
+	}
+	*shown = operate.Reasons(err)
+	form.data, form.status = failure{*shown}, t.status
+	return form, nil
+}
+
 // failure is the JSON form of an error.
 type failure struct {
 	Errors []string `json:"errors"`

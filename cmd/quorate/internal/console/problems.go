@@ -2,48 +2,46 @@ package console
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/operate/report"
 )
 
-// showProblemsOnce puts the problems that quorate status lists at the top of a cluster's page. The conditions, backups and
-// operations stay listed, and refer to the problem that has their message.
-func (d *details) showProblemsOnce() {
-	problems := d.Problems("quorate doctor")
-	for i, p := range problems {
-		item := withLink(p.Item)
-		if item.Steps = p.Steps; len(p.Steps) > 0 {
-			item.Text = conditions.Describe(v1alpha1.Problem{Cause: p.Cause, Detail: p.Detail, Risk: p.Risk})
-		}
-		if i == 0 && d.Down() {
-			d.Outage, problems[i].Title = item, d.Name+" is not quorate"
+// showProblems puts the cluster's problems at the top of its page. Its backups and operations refer to the problem that has their message.
+func (d *details) showProblems() {
+	for _, p := range d.Problems {
+		if d.Down() && p.Has(v1alpha1.ConditionQuorate) {
+			d.Outage = itemOf(p)
 		} else {
-			d.Attention = append(d.Attention, item)
+			d.Attention = append(d.Attention, itemOf(p))
 		}
 	}
-	refer := func(text *string) {
-		if i := slices.IndexFunc(problems, func(p report.Problem) bool { return p.Reports(*text) }); i >= 0 {
-			*text = "See “" + problems[i].Title + "” above."
+	for i, b := range d.Backups {
+		if p := d.ProblemOf(b.Object, v1alpha1.ConditionReady); p != nil && b.IsRequested {
+			d.Backups[i].Note = "A snapshot has been requested. " + p.Reference()
+		} else if p != nil {
+			d.Backups[i].Note = p.Reference()
+		}
+		if p := d.ProblemOf(b.Object, v1alpha1.ConditionRecording); p != nil && b.Recording != nil {
+			b.Recording.Message = p.Reference()
 		}
 	}
-	for _, item := range slices.Concat(d.Summary.Conditions, d.Summary.Attention) {
-		refer(&item.Text)
-		d.Conditions = append(d.Conditions, statusItem{State: item.State, Text: item.Text, Since: item.Since})
+}
+
+// itemOf shows a problem with a command, and with a link to the page on which the user can act on it, if there is one.
+func itemOf(p report.Problem) statusItem {
+	n := statusItem{State: report.Warn.State(p.Title), Codes: p.Codes, Text: p.Message, Steps: p.Steps, Since: p.Since}
+	if len(p.Steps) > 0 {
+		n.Text, n.Detail = conditions.Describe(v1alpha1.Problem{Cause: conditions.WithPeriod(p.Cause), Risk: p.Risk}), p.Detail
 	}
-	refer(&d.ActivityDetail)
-	for i := range d.Backups {
-		refer(&d.Backups[i].Note)
+	if !p.HasCommand() {
+		n.Steps = slices.Concat(p.Steps, conditions.Run("To see more, run", p.Inspect))
 	}
-	for i := range d.Restores {
-		refer(&d.Restores[i].Text)
+	if p.IsHeld {
+		n.Action = releaseLink(p.On.GetName(), pathOf(p.On))
+	} else if op, ok := p.On.(*v1alpha1.TalosOperation); ok {
+		n.Action = link{"Open the restore", pathOf(op)}
 	}
-	d.Events = slices.DeleteFunc(d.Events, func(e entry) bool {
-		return e.Warning && slices.ContainsFunc(problems, func(p report.Problem) bool {
-			// An event has an error code or an object's name before the message.
-			return p.Reports(e.Text) || p.Message != "" && strings.HasSuffix(e.Text, p.Message)
-		})
-	})
+	return n
 }

@@ -22,22 +22,23 @@ func TestProblemIsShownOnce(t *testing.T) {
 		disk   = "The volume of orders-1 is full"
 		bucket = "Cannot reach bucket backups"
 	)
-	no := func(kind, message string) metav1.Condition {
-		return metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Message: message}
+	no := func(kind, reason, message string) metav1.Condition {
+		return metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: reason, Message: message}
 	}
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "orders", UID: "e-1"}}
 	e.Status.ClusterID, e.Status.Conditions = "c1", []metav1.Condition{
-		no(v1alpha1.ConditionQuorate, quorum+". Check the pods."),
-		no(v1alpha1.ConditionReady, quorum),
-		{Type: v1alpha1.ConditionStalled, Status: metav1.ConditionTrue, Message: quorum + ". Check the pods."},
+		no(v1alpha1.ConditionQuorate, v1alpha1.ReasonNoQuorum, quorum+". Check the pods."),
+		no(v1alpha1.ConditionReady, v1alpha1.ReasonBlocked, quorum),
+		{Type: v1alpha1.ConditionStalled, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonNoQuorum, Message: quorum + ". Check the pods."},
 	}
 	e.Status.LastErrors = []v1alpha1.LastError{{Code: "ERR_LIST_MEMBERS", Description: quorum}, {Code: "ERR_DISK", Description: disk}}
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: "hourly"}, Spec: v1alpha1.EtcdBackupSpec{EtcdRef: v1alpha1.LocalRef{Name: e.Name}}}
-	b.Status.Conditions = []metav1.Condition{no(v1alpha1.ConditionReady, bucket+".")}
+	b.Status.Conditions = []metav1.Condition{no(v1alpha1.ConditionReady, v1alpha1.ReasonStoreUnreachable, bucket+".")}
 	objects := []client.Object{e, b}
-	for name, text := range map[string]string{"a": quorum + ".", "b": "ERR_DISK: " + disk, "c": "hourly: " + bucket + ".", "d": "An earlier problem."} {
-		objects = append(objects, &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: name}, Type: corev1.EventTypeWarning, Message: text, InvolvedObject: corev1.ObjectReference{UID: e.UID}})
-	}
+	objects = append(objects, &corev1.Event{
+		ObjectMeta: metav1.ObjectMeta{Name: "a"}, Type: corev1.EventTypeWarning, Message: "An earlier problem.",
+		InvolvedObject: corev1.ObjectReference{UID: e.UID},
+	})
 	scheme := runtime.NewScheme()
 	must(t, v1alpha1.AddToScheme(scheme))
 	must(t, corev1.AddToScheme(scheme))
@@ -57,8 +58,8 @@ func TestProblemIsShownOnce(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
-		"orders is stalled", "Not quorate", "Not ready", "ERR_LIST_MEMBERS", "ERR_DISK", "Backup hourly is failing",
-		"See “orders is not quorate” above.", "An earlier problem.",
+		"Stalled", "Not quorate", "Not ready", "ERR_LIST_MEMBERS", "ERR_DISK", "Backup hourly is failing",
+		"See “Not quorate” above.", "An earlier problem.",
 	} {
 		if !strings.Contains(html, want) {
 			t.Errorf("the page lacks %q:\n%s", want, html)

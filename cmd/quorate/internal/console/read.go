@@ -20,7 +20,7 @@ const readTimeout = 15 * time.Second
 // readTalosObjects reads one TalosCluster with its objects. It also returns a message for each list that the
 // user may not read.
 func (s *server) readTalosObjects(ctx context.Context, key client.ObjectKey) (report.TalosObjects, []string, error) {
-	in := report.Inventory{Clusters: v1alpha1.TalosClusterList{Items: make([]v1alpha1.TalosCluster, 1)}}
+	in := report.Inventory{Installation: s.Installation, Clusters: v1alpha1.TalosClusterList{Items: make([]v1alpha1.TalosCluster, 1)}}
 	if err := s.kube.Get(ctx, key, &in.Clusters.Items[0]); err != nil {
 		return report.TalosObjects{}, nil, err
 	}

@@ -114,12 +114,13 @@ func (s *server) beginPlan(r *http.Request) (*page, error) {
 	key := keyOf(r)
 	backup, snapshot, _ := strings.Cut(r.PostFormValue("snapshot"), "/")
 	target, err := targetOf(r)
+	if r.PathValue("backup") != "" && target == nil {
+		return targetPage[v1alpha1.TalosEtcdBackup](s, cmp.Or(err, error(errNoTarget)))(r)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if backup = cmp.Or(r.PathValue("backup"), backup); r.PathValue("backup") != "" && target == nil {
-		return nil, errNoTarget
-	}
+	backup = cmp.Or(r.PathValue("backup"), backup)
 	ctx, cancel := context.WithCancel(s.ctx)
 	p := &planJob{
 		Path: "/plans/" + strings.ToLower(rand.Text()[:8]), Cluster: clusterLink(key.Namespace, key.Name), Began: now(), cancel: cancel, done: make(chan struct{}),

@@ -54,6 +54,10 @@ type server struct {
 	ctx  context.Context
 	work sync.WaitGroup
 
+	// submitting lets one change be submitted at a time. submitted has the page that follows each form that has made its change.
+	submitting sync.Mutex
+	submitted  map[string]string
+
 	mu    sync.Mutex
 	plans []*planJob
 	// comparisons is replaced, and never changed in place.
@@ -92,6 +96,7 @@ func Serve(ctx context.Context, port int, o Options) error {
 
 func newServer(ctx context.Context, kube client.Client, port int, o Options) *server {
 	s := &server{Options: o, kube: kube, ctx: ctx, authenticator: newAuthenticator(port, o.ShowLink), watches: map[client.ObjectKey]*watch{}}
+	s.submitted = map[string]string{}
 	s.pages, s.openStore = parsePages(s.authenticator.prefix), keyring.Personal.FromBackup
 	return s
 }
@@ -116,7 +121,7 @@ func (s *server) handler() http.Handler {
 		"GET /plans/{id}/order":                  s.showPlan("order"),
 		"POST /plans/{id}/order":                 s.submitRestore,
 
-		"GET /talosclusters" + one + "/restore/{backup}":  targetPage[v1alpha1.TalosEtcdBackup](s),
+		"GET /talosclusters" + one + "/restore/{backup}":  targetPage[v1alpha1.TalosEtcdBackup](s, nil),
 		"POST /talosclusters" + one + "/restore/{backup}": s.beginPlan,
 		"GET /comparisons/{id}":                           s.showComparison,
 
@@ -129,11 +134,12 @@ func (s *server) handler() http.Handler {
 	for path, v := range map[string]view{
 		"/etcds" + one + "/scale":             change(s, scaleDialog),
 		"/etcds" + one + "/release":           change(s, releaseDialog[*v1alpha1.Etcd]),
+		"/etcdoperations" + one + "/cancel":   change(s, cancelDialog),
 		"/talosmachines" + one + "/delete":    change(s, deleteDialog),
 		"/talosmachines" + one + "/release":   change(s, releaseDialog[*v1alpha1.TalosMachine]),
 		"/talosoperations" + one + "/release": change(s, releaseDialog[*v1alpha1.TalosOperation]),
 		"/talosetcdbackups" + one + "/now":    change(s, backupDialog[*v1alpha1.TalosEtcdBackup]),
-		"/etcdbackups" + one + "/now":         change(s, backupDialog[*v1alpha1.EtcdBackup]),
+		"/etcdbackups" + one + "/now":         s.etcdBackupDialog,
 
 		"/etcds" + one + "/recover":                     s.etcdOperationDialog,
 		"/etcds" + one + "/restore/{backup}/{snapshot}": s.etcdOperationDialog,

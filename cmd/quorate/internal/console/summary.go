@@ -14,10 +14,11 @@ type summary struct{ *report.Summary }
 // statusItem is a state with an explanation and an optional link, such as a condition or a problem that needs the user.
 type statusItem struct {
 	report.State
-	Text   string
-	Steps  []v1alpha1.ProblemStep
-	Since  time.Time
-	Action link
+	Codes        []v1alpha1.ErrorCode
+	Text, Detail string
+	Steps        []v1alpha1.ProblemStep
+	Since        time.Time
+	Action       link
 }
 
 func (c *summary) Path() string { return pathTo(c.Kind, c.Namespace, c.Name) }
@@ -42,19 +43,8 @@ func (c *summary) QuorumBars() template.HTML {
 }
 
 func heldItem(name, path, then string) statusItem {
-	held := report.HeldItem(name, then)
-	return statusItem{State: held.State, Text: held.Text, Action: releaseLink(name, path)}
+	held := report.HeldProblem(name, then)
+	return statusItem{State: report.Warn.State(held.Title), Text: held.Cause, Action: releaseLink(name, path)}
 }
 
 func releaseLink(name, path string) link { return link{"Release " + name + "…", path + "/release"} }
-
-// withLink gives an item the link to the page on which the user can act on it, if there is one.
-func withLink(item report.Item) statusItem {
-	n := statusItem{State: item.State, Text: item.Text, Since: item.Since}
-	if item.IsHeld {
-		n.Action = releaseLink(item.Object.GetName(), pathOf(item.Object))
-	} else if op, ok := item.Object.(*v1alpha1.TalosOperation); ok {
-		n.Action = link{"Open the restore", pathOf(op)}
-	}
-	return n
-}

@@ -32,7 +32,7 @@ func problemRows(c report.Cluster, width int) (rows []string) {
 			p.Steps = []v1alpha1.ProblemStep{{Text: "Follow the steps above"}}
 		}
 		// A detail may have to follow the steps, so a problem with a detail needs one.
-		if !hasCommand(p.Problem) && (!isInspected[p.Object] || len(p.Steps) == 0 && p.Detail != "") {
+		if !hasCommand(p) && (!isInspected[p.Object] || len(p.Steps) == 0 && p.Detail != "") {
 			isInspected[p.Object] = true
 			p.Steps = append(slices.Clone(p.Steps), v1alpha1.ProblemStep{Text: "To see more, run", Command: p.Inspect})
 		}
@@ -51,9 +51,9 @@ func hasStepsOf(earlier, p report.Problem) bool {
 	return earlier.Object == p.Object && len(p.Steps) > 0 && !slices.ContainsFunc(p.Steps, isNew)
 }
 
-func hasCommand(p v1alpha1.Problem) bool {
+func hasCommand(p report.Problem) bool {
 	_, isInCause := wrapMessage(p.Cause, Width)
-	return isInCause || slices.ContainsFunc(p.Steps, func(step v1alpha1.ProblemStep) bool { return step.Command != "" })
+	return isInCause || p.HasCommand()
 }
 
 // problemBody returns the cause and the numbered steps. The detail and the risk accompany the

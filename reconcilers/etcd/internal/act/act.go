@@ -26,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/reservation"
 	"github.com/quorate/quorate/internal/restore/gate"
@@ -90,24 +91,22 @@ func (a *Actor) HasActed() bool { return a.taken != nil }
 // because a restore brought this Etcd back and nobody has released it. It reports the wait in the
 // status. Begin calls it. Features call it for irreversible work that is no Action, such as a downgrade.
 func (a *Actor) IsBlocked(ctx context.Context) (bool, error) {
-	w := state.Wait{Reason: v1alpha1.ReasonHeldByRestore, Text: gate.HeldText("Etcd", a.state.Etcd)}
-	if w.Text == "" && a.clients.Interlock != nil {
-		why, err := a.clients.Interlock.Wait(ctx, a.state.Etcd.Namespace, "")
-		if err != nil {
+	reason, why := v1alpha1.ReasonHeldByRestore, gate.HeldText("Etcd", a.state.Etcd)
+	if why == "" && a.clients.Interlock != nil {
+		var err error
+		if why, err = a.clients.Interlock.Wait(ctx, a.state.Etcd.Namespace, ""); err != nil {
 			return true, err
 		}
-		w = state.Wait{Reason: v1alpha1.ReasonRestoreInProgress, Text: why}
+		reason = v1alpha1.ReasonRestoreInProgress
 	}
-	if w.Text == "" {
-		return false, nil
+	if why != "" {
+		a.wait(reason, conditions.Plain(why))
 	}
-	a.wait(w)
-	return true, nil
+	return why != "", nil
 }
 
-func (a *Actor) wait(w state.Wait) {
-	a.out.Wait = w
-	a.out.SetActivity(w.Text)
+func (a *Actor) wait(reason string, p v1alpha1.Problem) {
+	a.out.SetWait(reason, p)
 	a.out.AgainWithin(state.RequeueBlocked)
 }
 

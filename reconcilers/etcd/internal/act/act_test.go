@@ -121,7 +121,7 @@ func TestOnlyARefusalLeavesTheTurn(t *testing.T) {
 func TestNoActionDuringARestore(t *testing.T) {
 	w := newWorld()
 	w.restore = "Kubernetes is being restored."
-	if w.begin(t) != nil || w.out.Wait.Text != w.restore {
+	if w.begin(t) != nil || w.out.Wait.Message != w.restore {
 		t.Errorf("an action may begin, or the wait is %+v", w.out.Wait)
 	}
 	if isDeleted, err := w.OrphanStatefulSet(t.Context()); isDeleted || err != nil || len(w.calls) > 0 {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -51,11 +52,12 @@ func (a *Actor) OrphanStatefulSet(ctx context.Context) (isDeleted bool, _ error)
 		if len(diagnose.Outdated(diagnose.PodStates(a.state))) > 0 {
 			alternative = v1alpha1.ProblemStep{Text: "Or wait for the rolling update, whose new pods may comply with it"}
 		}
-		a.out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrSyncResource, a.out.Explain(v1alpha1.Problem{
+		a.out.AgainWithin(state.RequeueBlocked)
+		a.out.FailWith(v1alpha1.ErrSyncResource, v1alpha1.Problem{
 			Cause:  "Waiting to recreate the StatefulSet with a new PVC template, because Kubernetes would update all pods",
 			Detail: cause,
 			Steps:  []v1alpha1.ProblemStep{{Text: "If a policy is the cause, " + exemptPods}, alternative},
-		}))
+		})
 		return false, nil
 	}
 	a.out.AgainWithin(state.RequeueImmediate)
@@ -87,7 +89,7 @@ func (a *Actor) CanCreateStatefulSet(ctx context.Context) bool {
 		return nil
 	})
 	if cause != "" {
-		a.failFirst(a.out.Explain(v1alpha1.Problem{
+		a.failFirst(v1alpha1.Problem{
 			Cause:  "Waiting to create the StatefulSet, because Kubernetes would update all pods",
 			Detail: cause,
 			Risk:   "Deleted pods do not return meanwhile.",
@@ -95,7 +97,7 @@ func (a *Actor) CanCreateStatefulSet(ctx context.Context) bool {
 				{Text: "If a policy is the cause, " + exemptPods},
 				{Text: "To continue although all members may restart at once, run", Command: guard.WaiveCommand(s.Etcd)},
 			},
-		}))
+		})
 	}
 	return cause == ""
 }
@@ -126,17 +128,19 @@ func (a *Actor) ReportRefusedPodUpdates(ctx context.Context) {
 	switch {
 	case cause == "":
 	case isTerminating:
-		a.failFirst(fmt.Sprintf("The StatefulSet cannot release its pods, so deleted pods do not return: %s To let Kubernetes finish, %s. "+
-			"Do not remove the StatefulSet's finalizer, because that would delete all pods.", cause, exemptPods))
+		a.failFirst(conditions.Plain(fmt.Sprintf(
+			"The StatefulSet cannot release its pods, so deleted pods do not return: %s To let Kubernetes finish, %s. "+
+				"Do not remove the StatefulSet's finalizer, because that would delete all pods.", cause, exemptPods)))
 	default:
-		a.failFirst(fmt.Sprintf("The StatefulSet cannot adopt its pods, so deleted pods do not return: %s To let Kubernetes finish, %s.",
-			cause, exemptPods))
+		a.failFirst(conditions.Plain(fmt.Sprintf(
+			"The StatefulSet cannot adopt its pods, so deleted pods do not return: %s To let Kubernetes finish, %s.",
+			cause, exemptPods)))
 	}
 }
 
 // failFirst reports the cause of what else goes wrong, such as a missing pod.
-func (a *Actor) failFirst(text string) {
-	a.out.FailFirst(v1alpha1.ErrSyncResource, text)
+func (a *Actor) failFirst(p v1alpha1.Problem) {
+	a.out.FailFirst(v1alpha1.ErrSyncResource, p)
 	a.out.AgainWithin(state.RequeueBlocked)
 }
 

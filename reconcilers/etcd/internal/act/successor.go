@@ -35,8 +35,8 @@ const (
 	maxCause = 600
 )
 
-// Obstacle is why a pod must not be stopped now. Cause is the part of Text that the check of successors has found.
-type Obstacle struct{ Text, Cause string }
+// Obstacle is why a pod must not be stopped now. Its detail is what the check of successors has found.
+type Obstacle = v1alpha1.Problem
 
 // Memory is what an Actor keeps between the reconciles of one Etcd.
 type Memory struct {
@@ -78,7 +78,7 @@ func (a *Actor) RestartObstacle(ctx context.Context, pod *corev1.Pod) *Obstacle 
 		return nil
 	}
 	if state.IsNeededBySharedCluster(a.state, ordinal) {
-		return &Obstacle{Text: "Waiting to restart pod " + pod.Name + ", because " + state.SharedClusterRisk + "."}
+		return &Obstacle{Cause: "Waiting to restart pod " + pod.Name + ", because " + state.SharedClusterRisk + "."}
 	}
 	return a.obstacle(ctx, "restart pod "+pod.Name, ordinal, a.state.HasTerminatingPVC(ordinal))
 }
@@ -109,7 +109,7 @@ func disputeObstacle(s *state.Observed, action string, m guard.Member) *Obstacle
 	if s.Replicas() == 0 || s.DeletedAt() != nil || !s.MayHaveOnlyGoodCopy(m) {
 		return nil
 	}
-	return &Obstacle{Text: "Waiting to " + action + " until the members have the same data, because it may have the only good copy."}
+	return &Obstacle{Cause: "Waiting to " + action + " until the members have the same data, because it may have the only good copy."}
 }
 
 func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVolume bool) *Obstacle {
@@ -129,7 +129,7 @@ func (a *Actor) successorObstacle(ctx context.Context, action string, ordinal in
 		return nil
 	}
 	if s.Set == nil || !s.Set.DeletionTimestamp.IsZero() {
-		return &Obstacle{Text: "Waiting to " + action + " until the StatefulSet has been recreated."}
+		return &Obstacle{Cause: "Waiting to " + action + " until the StatefulSet has been recreated."}
 	}
 	next := successor.Of(s.Names, s.Set, ordinal)
 	next.NewVolume = newVolume
@@ -176,14 +176,14 @@ func (a *Actor) check(action, template string, run func() error) *Obstacle {
 	if cause == "" {
 		return nil
 	}
-	return &Obstacle{Cause: cause, Text: a.out.Explain(v1alpha1.Problem{
+	return &Obstacle{
 		Cause:  "Waiting to " + action + ", because a new pod might not start",
 		Detail: cause,
 		Steps: []v1alpha1.ProblemStep{
 			{Text: "Fix that, and Quorate continues"},
 			{Text: "To continue without this check, run", Command: guard.WaiveCommand(a.state.Etcd)},
 		},
-	})}
+	}
 }
 
 // findCause runs a check unless its result is known, and returns why it failed. A check that passed counts only in this
@@ -221,6 +221,6 @@ func (a *Actor) report(obstacle *Obstacle) error {
 		return nil
 	}
 	a.out.RestartBlocked = true
-	a.wait(state.Wait{Reason: v1alpha1.ReasonRestartBlocked, Text: obstacle.Text})
+	a.wait(v1alpha1.ReasonRestartBlocked, *obstacle)
 	return ErrNoSuccessor
 }

@@ -30,6 +30,7 @@ func AbandonedMembers(s *state.Observed) v1alpha1.Problem {
 			}
 		}
 		return v1alpha1.Problem{
+			ID:    v1alpha1.ReasonMembersAbandoned,
 			Cause: cause + ".", Detail: "The cluster still lists " + conditions.List(names, 5), Risk: quorumRisk(s),
 			Steps: do("Check that their pods are gone for good", "Run etcdctl member remove for each of these IDs: "+strings.Join(ids, ", ")),
 		}
@@ -45,6 +46,7 @@ func AbandonedMembers(s *state.Observed) v1alpha1.Problem {
 			"and create it from its original manifest, so that the migration can be finished or canceled"
 	}
 	return v1alpha1.Problem{
+		ID:    v1alpha1.ReasonMembersAbandoned,
 		Cause: "No quorum. " + cause + ".", Detail: "The quorum still counts " + cmp.Or(conditions.List(names, 5), "them"), Risk: noWrites,
 		Steps: append(do(adopt, "If they do not, make sure that their pods are gone"),
 			v1alpha1.ProblemStep{Text: "Once their pods are gone for good, run", Command: recoveryOf(s, nil).Run()}),

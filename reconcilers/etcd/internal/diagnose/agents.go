@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -224,9 +225,14 @@ func runsAffectedRelease(s *state.Observed) bool {
 	return slices.ContainsFunc(s.Running().Members, isAffected)
 }
 
+// isReleaseUnknown is false while no pod with spec.etcd.image starts, because a version does not correct a wrong image.
 func isReleaseUnknown(s *state.Observed) bool {
 	spec := s.Names.Settings()
-	return spec.Image != "" && spec.Version == "" && !guard.ReleaseInImage(spec.Image).Known()
+	tried := slices.DeleteFunc(slices.Clone(s.Pods), func(pod corev1.Pod) bool {
+		return imageOf(&pod, corev1.ContainerStatus{Name: render.EtcdContainer}) != spec.Image
+	})
+	mayRun := len(tried) == 0 || slices.ContainsFunc(tried, func(pod corev1.Pod) bool { return IsEtcdRunning(s, &pod) })
+	return spec.Image != "" && spec.Version == "" && !guard.ReleaseInImage(spec.Image).Known() && mayRun
 }
 
 func restartCommand(s *state.Observed, ordinal int) string {

@@ -79,6 +79,7 @@ func quorumRisk(s *state.Observed) string {
 // OtherCluster describes a ViewErr that is etcdclient.ErrOtherCluster.
 func OtherCluster(s *state.Observed) v1alpha1.Problem {
 	p := v1alpha1.Problem{
+		ID: v1alpha1.ReasonNoQuorum,
 		Cause: "A different etcd cluster responds at this Etcd's endpoints (" + CallFailure(s.ViewErr.Error()) +
 			"), so Quorate does not change the membership.",
 		Steps: do("Make sure that Service " + s.Names.ClientService() + " routes to this Etcd's pods"),

@@ -65,7 +65,7 @@ func UnschedulableScaleOut(s *state.Observed) (p v1alpha1.Problem) {
 	}
 	switch before := s.Condition(v1alpha1.ConditionStalled); {
 	case len(names) == 0 && withheld && before != nil && before.Reason == v1alpha1.ReasonUnschedulable:
-		return conditions.FindProblem(s.Etcd.Status.Problems, before.Message)
+		return conditions.ProblemOf(s.Etcd.Status.Problems, *before)
 	case len(names) == 0:
 		return p
 	case op.From > 0:

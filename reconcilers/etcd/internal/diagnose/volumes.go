@@ -31,7 +31,7 @@ func LostVolumes(s *state.Observed) v1alpha1.Problem {
 		}
 	}
 	cause := "The data of " + strings.Join(lost, ", ") + " is lost, so the cluster cannot regain its quorum."
-	return FindQuorumRemedy(s).AddTo(v1alpha1.Problem{Cause: cause})
+	return FindQuorumRemedy(s).AddTo(v1alpha1.Problem{ID: v1alpha1.ReasonVolumesLost, Cause: cause})
 }
 
 // IsExpansionUnsupported reports whether a PVC was not expanded because of its StorageClass. A

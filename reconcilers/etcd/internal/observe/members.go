@@ -144,7 +144,7 @@ func (o *Observer) recordClusterID(ctx context.Context) error {
 func ReportListError(s *state.Observed, out *state.Outcome) {
 	switch {
 	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):
-		out.Fail(v1alpha1.ErrOtherCluster, out.Explain(diagnose.OtherCluster(s)))
+		out.FailWith(v1alpha1.ErrOtherCluster, diagnose.OtherCluster(s))
 	case out.IsCausedByUnwrittenSecret(s.ViewErr):
 	case errors.Is(s.ViewErr, remote.ErrTLS):
 		out.Fail(v1alpha1.ErrReadTLS, conditions.Sentence(s.ViewErr))
@@ -153,7 +153,8 @@ func ReportListError(s *state.Observed, out *state.Outcome) {
 		return
 	default:
 		if p := whyNoAnswer(s); p.Cause != "" {
-			out.Fail(v1alpha1.ErrListMembers, out.Explain(p))
+			p.ID = v1alpha1.ReasonNoQuorum
+			out.FailWith(v1alpha1.ErrListMembers, p)
 		}
 	}
 	out.AgainWithin(state.RequeueWaiting)

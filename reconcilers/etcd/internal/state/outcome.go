@@ -1,8 +1,10 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -46,7 +48,7 @@ type Outcome struct {
 	Metrics *metrics.Metrics
 
 	// Failures become status.lastErrors. The first one is the message of the Ready condition.
-	Failures []Failure
+	Failures []v1alpha1.Problem
 	// Activity is the work in progress, for status.lastOperation. SetActivity and Await set it.
 	Activity Activity
 	// Rolling is set while pods still have to be restarted. The Etcd is not Ready meanwhile.
@@ -67,37 +69,30 @@ type Outcome struct {
 	SecretMissing bool
 }
 
-// Failure is an entry of status.lastErrors.
-type Failure struct {
-	Code v1alpha1.ErrorCode
-	Text string
-}
-
-// Activity says whether any step has unfinished work. Text is only for people, and decides nothing.
+// Activity says whether any step has unfinished work. The problem is only for people, and decides nothing.
 type Activity struct {
 	InProgress bool
-	Text       string
+	v1alpha1.Problem
 }
 
-// Wait has the reason and the message of a condition. Nothing waits if it has no reason.
-type Wait struct{ Reason, Text string }
-
-// Messages returns those of status.lastErrors and status.lastOperation.
-func (o *Outcome) Messages() (messages []string) {
-	for _, e := range o.Status.LastErrors {
-		messages = append(messages, e.Description)
-	}
-	if last := o.Status.LastOperation; last != nil {
-		messages = append(messages, last.Description, last.Activity)
-	}
-	return messages
+// Wait has the reason and the problem of a condition. Nothing waits if it has no reason.
+type Wait struct {
+	Reason string
+	v1alpha1.Problem
 }
 
-// Fail records a failure once.
+// FailWith records a failure once.
+func (o *Outcome) FailWith(code v1alpha1.ErrorCode, p v1alpha1.Problem) {
+	p.Code = code
+	p = conditions.WithMessage(p)
+	if !slices.ContainsFunc(o.Failures, func(f v1alpha1.Problem) bool { return reflect.DeepEqual(f, p) }) {
+		o.Failures = append(o.Failures, p)
+	}
+}
+
+// Fail is FailWith for a message that has no parts.
 func (o *Outcome) Fail(code v1alpha1.ErrorCode, text string) {
-	if f := (Failure{code, text}); !slices.Contains(o.Failures, f) {
-		o.Failures = append(o.Failures, f)
-	}
+	o.FailWith(code, conditions.Plain(text))
 }
 
 // FailAndRetry records a failure, and requeues within the given time.
@@ -107,8 +102,14 @@ func (o *Outcome) FailAndRetry(within time.Duration, code v1alpha1.ErrorCode, te
 }
 
 // FailFirst records the failure that the others follow from.
-func (o *Outcome) FailFirst(code v1alpha1.ErrorCode, text string) {
-	o.Failures = slices.Insert(o.Failures, 0, Failure{code, text})
+func (o *Outcome) FailFirst(code v1alpha1.ErrorCode, p v1alpha1.Problem) {
+	p.Code = code
+	o.Failures = slices.Insert(o.Failures, 0, conditions.WithMessage(p))
+}
+
+// DropFailures forgets the failures with these codes, because a later step knows their cause.
+func (o *Outcome) DropFailures(codes ...v1alpha1.ErrorCode) {
+	o.Failures = slices.DeleteFunc(o.Failures, func(f v1alpha1.Problem) bool { return slices.Contains(codes, f.Code) })
 }
 
 // Tolerate turns an error about one object into a failure, which is reported and retried without
@@ -133,8 +134,14 @@ func (o *Outcome) IsCausedByUnwrittenSecret(err error) bool {
 		strings.HasPrefix(missing.ErrStatus.Details.Name, o.Stored.Name+"-quorate-")
 }
 
-// SetActivity records that a step has unfinished work.
-func (o *Outcome) SetActivity(text string) { o.Activity = Activity{true, text} }
+// ReportActivity records that a step has unfinished work.
+func (o *Outcome) ReportActivity(p v1alpha1.Problem) {
+	p.ID = cmp.Or(p.ID, v1alpha1.ReasonInProgress)
+	o.Activity = Activity{true, conditions.WithMessage(p)}
+}
+
+// SetActivity is ReportActivity for a message that has no parts.
+func (o *Outcome) SetActivity(text string) { o.ReportActivity(conditions.Plain(text)) }
 
 // Await sets the Activity, and requeues soon.
 func (o *Outcome) Await(text string) {
@@ -143,7 +150,10 @@ func (o *Outcome) Await(text string) {
 }
 
 // SetRolling sets the Activity, and keeps the Etcd from being Ready.
-func (o *Outcome) SetRolling(text string) { o.Rolling, o.Activity = true, Activity{true, text} }
+func (o *Outcome) SetRolling(text string) {
+	o.Rolling = true
+	o.SetActivity(text)
+}
 
 // AwaitRolling is SetRolling, and requeues soon.
 func (o *Outcome) AwaitRolling(text string) {
@@ -151,10 +161,18 @@ func (o *Outcome) AwaitRolling(text string) {
 	o.Await(text)
 }
 
-// HoldChanges sets ChangesHeld, and says why.
-func (o *Outcome) HoldChanges(reason, text string) {
-	o.ChangesHeld, o.Wait = true, Wait{reason, text}
-	o.Await(text)
+// SetWait says what postponed work waits for. That is also the Activity.
+func (o *Outcome) SetWait(reason string, p v1alpha1.Problem) {
+	p.ID = reason
+	o.ReportActivity(p)
+	o.Wait = Wait{reason, o.Activity.Problem}
+}
+
+// HoldChanges sets ChangesHeld, says why, and requeues soon.
+func (o *Outcome) HoldChanges(reason string, p v1alpha1.Problem) {
+	o.ChangesHeld = true
+	o.SetWait(reason, p)
+	o.AgainWithin(RequeueWaiting)
 }
 
 // RecordPeerTLS stores status.peerTLS if it has changed, before any pod is rendered with that protocol.

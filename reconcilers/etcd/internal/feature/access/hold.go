@@ -26,7 +26,7 @@ func (r *Reconciler) ReportUnsafeSecrets(ctx context.Context) (problem string, e
 		problem = "Quorate changes nothing, because the members would mount a Secret that may belong to another Etcd."
 		for _, f := range r.Out.Failures {
 			if f.Code == v1alpha1.ErrWriteSecret {
-				problem += " " + f.Text
+				problem += " " + f.Message
 			}
 		}
 		return problem, nil
@@ -34,7 +34,7 @@ func (r *Reconciler) ReportUnsafeSecrets(ctx context.Context) (problem string, e
 	if problem, err = r.checkIssuerChange(ctx); problem != "" {
 		problem = "Quorate changes nothing, because the members could not restart with the new certificates one at a time. " +
 			problem + " Correct the Secrets, or revert the spec."
-		r.Out.FailFirst(v1alpha1.ErrReadTLS, problem)
+		r.Out.FailFirst(v1alpha1.ErrReadTLS, conditions.Plain(problem))
 		r.Out.AgainWithin(state.RequeueBlocked)
 	}
 	return problem, err

@@ -3,6 +3,8 @@ package access
 import (
 	"context"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -16,7 +18,8 @@ func (r *Reconciler) RecordProtocols(ctx context.Context) error {
 	if err := r.Out.RecordPeerTLS(ctx, wanted); err != nil || undecided == nil {
 		return err
 	}
-	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrTLSUndecided, r.Out.Explain(diagnose.UndecidedTLS(s.Names, undecided)))
+	r.Out.AgainWithin(state.RequeueBlocked)
+	r.Out.FailWith(v1alpha1.ErrTLSUndecided, diagnose.UndecidedTLS(s.Names, undecided))
 	return state.ErrSkipToStatus
 }
 
@@ -31,7 +34,7 @@ func (r *Reconciler) ReportAccess(context.Context) error {
 		status.Connection.SecretName = n.ClientsSecret()
 	}
 	if p := diagnose.Open(n); p.Cause != "" {
-		r.Out.SetCondition(v1alpha1.ConditionOpen, true, v1alpha1.ReasonUnauthenticated, r.Out.Explain(p))
+		r.Out.Report(v1alpha1.ConditionOpen, metav1.ConditionTrue, v1alpha1.ReasonUnauthenticated, p)
 	} else {
 		r.Out.RemoveConditions(v1alpha1.ConditionOpen)
 	}

@@ -55,7 +55,7 @@ func TestUserThatQuorateHasNotCreatedIsReported(t *testing.T) {
 	if matches, err := r.applyAuth(t.Context(), etcd, cluster{enabled: true}, rootPassword{}); matches || err != nil {
 		t.Fatalf("got %t and %v, want a mismatch", matches, err)
 	}
-	if len(out.Failures) != 1 || out.Failures[0].Code != v1alpha1.ErrAuthentication || !strings.Contains(out.Failures[0].Text, "has not created them: billing.") {
+	if len(out.Failures) != 1 || out.Failures[0].Code != v1alpha1.ErrAuthentication || !strings.Contains(out.Failures[0].Message, "has not created them: billing.") {
 		t.Errorf("the failures are %+v", out.Failures)
 	}
 }

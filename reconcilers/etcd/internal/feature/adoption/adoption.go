@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -65,13 +66,15 @@ func (r *Reconciler) AdoptOrphans(ctx context.Context) error {
 		if refusal, err := r.Remote.WhyNotJoin(ctx, id, nil); err != nil {
 			return err
 		} else if refusal != nil {
-			r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, r.Out.Explain(*refusal))
+			r.Out.AgainWithin(state.RequeueBlocked)
+			r.Out.FailWith(v1alpha1.ErrJoinNotAllowed, *refusal)
 			return state.ErrSkipToStatus
 		}
 	}
 	peerTLS, earlier := protocolsOf(config, templateOf(s))
 	if !desired.CanInherit(s.Names, earlier) {
-		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrTLSUndecided, r.Out.Explain(diagnose.UndecidedTLS(s.Names, &earlier)))
+		r.Out.AgainWithin(state.RequeueBlocked)
+		r.Out.FailWith(v1alpha1.ErrTLSUndecided, diagnose.UndecidedTLS(s.Names, &earlier))
 		return state.ErrSkipToStatus
 	}
 	r.Out.Status.ClusterID, r.Out.Status.PeerTLS = id, peerTLS
@@ -197,11 +200,11 @@ func (r *Reconciler) ReportForeignVolumes(context.Context) error {
 	if s.HasFormed() {
 		own = fmt.Sprintf("this Etcd has cluster %s", s.Etcd.Status.ClusterID)
 	}
-	r.Out.FailFirst(v1alpha1.ErrKeptVolumes, fmt.Sprintf(
+	r.Out.FailFirst(v1alpha1.ErrKeptVolumes, conditions.Plain(fmt.Sprintf(
 		"The existing PVCs hold data of cluster %s, but %s; Quorate leaves them unchanged. "+
 			"To adopt them, delete this Etcd, which keeps its PVCs, and recreate it with spec.storage.adoptClusterID: %s. "+
 			"If you do not need the data, delete the PVCs %s and their pods.",
-		strings.Join(clusters, " and "), own, clusters[0], strings.Join(pvcs, ", ")))
+		strings.Join(clusters, " and "), own, clusters[0], strings.Join(pvcs, ", "))))
 	r.Out.AgainWithin(state.RequeueWaiting)
 	return nil
 }

@@ -88,12 +88,12 @@ func (r *Reconciler) CompareData(ctx context.Context) error {
 	switch {
 	case s.View == nil: // The list is read again after a finding.
 	case found.DataDisputed:
-		r.Out.Fail(v1alpha1.ErrDataMismatch, r.Out.Explain(disputeProblem(s)))
+		r.Out.FailWith(v1alpha1.ErrDataMismatch, disputeProblem(s))
 	case len(found.CorruptMembers) > 0 && s.IsPaused():
-		r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(v1alpha1.Problem{
+		r.Out.FailWith(v1alpha1.ErrReplaceMember, v1alpha1.Problem{
 			Cause: "The data of " + labelsOf(s, found.CorruptMembers) + " is wrong.", Steps: conditions.Do(pausedRemedy),
 			Risk: "Clients avoid it, but no member is replaced while spec.paused is true.",
-		}))
+		})
 	}
 	return nil
 }

@@ -96,11 +96,11 @@ func (r *Reconciler) ReportOverwrite(context.Context) error {
 	}
 	acknowledge := shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name,
 		v1alpha1.AnnotationAcknowledgeOverwrite+"="+value)
-	r.Out.Fail(v1alpha1.ErrDataOverwritten, r.Out.Explain(v1alpha1.Problem{
+	r.Out.FailWith(v1alpha1.ErrDataOverwritten, v1alpha1.Problem{
 		Cause: "The members were found to have different data " + loss,
 		Risk:  "The data that is left may be the wrong one.",
 		Steps: append(conditions.Do("Check the data, and restore a snapshot if it is wrong"),
 			conditions.Run("Only if the data is right, acknowledge the loss, after which backups delete old snapshots again", acknowledge)...),
-	}))
+	})
 	return nil
 }

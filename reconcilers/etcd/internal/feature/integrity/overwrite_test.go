@@ -24,7 +24,7 @@ func TestSecondOverwriteKeepsTheFirst(t *testing.T) {
 		if err := r.ReportOverwrite(t.Context()); err != nil || len(r.Out.Failures) == 0 {
 			return ""
 		}
-		return r.Out.Failures[0].Text
+		return r.Out.Failures[0].Message
 	}
 	for range 2 {
 		find(guard.DataFinding{DataVerdict: guard.DataVerdict{Disputed: true}, Groups: [][]uint64{{1}, {2, 3}}})

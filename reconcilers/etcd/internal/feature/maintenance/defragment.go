@@ -53,9 +53,8 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 		// Nobody has asked for this restart, so waiting for it leaves the Etcd Ready. A full database cannot wait.
 		obstacle := r.Act.RestartObstacle(ctx, pod)
 		if online = obstacle != nil; online && !full {
-			p := conditions.FindProblem(r.Out.Problems, obstacle.Text)
-			p.Cause = "A defragmentation is due. " + p.Cause
-			r.Out.SetActivity(r.Out.Explain(p))
+			obstacle.Cause = "A defragmentation is due. " + obstacle.Cause
+			r.Out.ReportActivity(*obstacle)
 			return nil
 		}
 	}
@@ -105,7 +104,7 @@ func (r *Reconciler) awaitDefragmentation() {
 		}
 	case s.Clock.Since(r.Memory.evictedAt) < s.ProgressDeadline():
 		r.Out.AwaitRolling(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s",
-			before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity.Text)))
+			before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity.Message)))
 		return
 	}
 	r.Memory.Defragmenting, r.Memory.defragmentedAt = nil, s.Clock.Now()

@@ -63,7 +63,8 @@ func (r *Reconciler) reportCrash(ordinal int) {
 	if rolling && !s.IsTemplateVerified() || !s.CanSpare(ordinal) {
 		return
 	}
-	r.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrReplaceMember, r.Out.Explain(diagnose.CrashingMember(s, ordinal)))
+	r.Out.AgainWithin(state.RequeueWaiting)
+	r.Out.FailWith(v1alpha1.ErrReplaceMember, diagnose.CrashingMember(s, ordinal))
 }
 
 // RestartPossiblyRemoved is for a migration source that gets no member list any more. Its members may

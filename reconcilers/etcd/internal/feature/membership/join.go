@@ -60,7 +60,8 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	if refusal, err := r.Remote.WhyNotJoin(ctx, etcdclient.FormatID(view.ClusterID), view.Members); err != nil {
 		return err
 	} else if refusal != nil {
-		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, r.Out.Explain(*refusal))
+		r.Out.AgainWithin(state.RequeueBlocked)
+		r.Out.FailWith(v1alpha1.ErrJoinNotAllowed, *refusal)
 		return nil
 	}
 	view = r.locateSourceMembers(ctx, view)

@@ -53,7 +53,7 @@ func (r *Reconciler) replaceIfLost(ctx context.Context, ordinal int) error {
 			return r.removeLost(ctx, m, "its data was lost")
 		}
 	case result.Cause == agent.CauseOtherCluster, result.Cause == agent.CauseCopiedVolume, result.Cause == agent.CauseCheckFailed:
-		r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(diagnose.RefusedVolume(s, ordinal)))
+		r.Out.FailWith(v1alpha1.ErrReplaceMember, diagnose.RefusedVolume(s, ordinal))
 	case !listed && s.HasDeletedVolume(ordinal):
 		if !s.AwaitsDataChoice() {
 			return r.replaceVolume(ctx, ordinal, "its PersistentVolume was deleted")
@@ -140,20 +140,22 @@ func (r *Reconciler) HoldHibernation(ctx context.Context) error {
 		return nil
 	}
 	if isShared(s) && !haveOthersNeverStarted(s) && !diagnose.IsDecommissioned(s) {
-		r.Out.HoldChanges(v1alpha1.ReasonBlocked, fmt.Sprintf("Hibernation is blocked. The cluster also has members of others, which could lose their quorum. "+
-			"Set spec.replicas back to %d, and finish or cancel the migration first.", s.Recorded().Size()))
+		r.Out.HoldChanges(v1alpha1.ReasonBlocked, conditions.Plain(fmt.Sprintf(
+			"Hibernation is blocked. The cluster also has members of others, which could lose their quorum. "+
+				"Set spec.replicas back to %d, and finish or cancel the migration first.", s.Recorded().Size())))
 		return nil
 	}
 	if s.HasFormed() && s.VolumesErr != nil {
-		r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation is blocked until Quorate can check that no PersistentVolume was deleted: "+
-			conditions.Sentence(s.VolumesErr))
+		r.Out.HoldChanges(v1alpha1.ReasonBlocked, conditions.Plain(
+			"Hibernation is blocked until Quorate can check that no PersistentVolume was deleted: "+
+				conditions.Sentence(s.VolumesErr)))
 		return nil //nolint:nilerr // The status has the error, and the steps that a hold exempts must still run.
 	}
 	err := r.Observe.RefreshPods(ctx)
 	if err == nil && slices.ContainsFunc(s.VotersLosingVolumes(), s.HoldsNeededData) {
 		p := diagnose.DeletedVolumes(s, false)
 		p.Cause = "Hibernation is blocked. " + p.Cause
-		r.Out.HoldChanges(v1alpha1.ReasonBlocked, r.Out.Explain(p))
+		r.Out.HoldChanges(v1alpha1.ReasonBlocked, p)
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func TestIntendedRemovalIsWithdrawnOnlyWhenIdle(t *testing.T) {
 	}{
 		{"idle", state.Outcome{}, 0},
 		{"a step is busy, and has no text", state.Outcome{Activity: state.Activity{InProgress: true}}, 1},
-		{"a step has failed", state.Outcome{Failures: []state.Failure{{Code: v1alpha1.ErrRemoveMember}}}, 1},
+		{"a step has failed", state.Outcome{Failures: []v1alpha1.Problem{{Code: v1alpha1.ErrRemoveMember}}}, 1},
 	} {
 		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "main"}, Status: v1alpha1.EtcdStatus{ClusterID: "c1"}}
 		s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Clock: clocktesting.NewFakePassiveClock(time.Unix(1e9, 0))}

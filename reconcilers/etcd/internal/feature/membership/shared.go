@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -66,11 +68,11 @@ func haveOthersNeverStarted(s *state.Observed) bool {
 }
 
 func (r *Reconciler) reportAbandoned(isNew bool) {
-	text := r.Out.Explain(diagnose.AbandonedMembers(r.State))
-	r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonMembersAbandoned, text)
+	p := diagnose.AbandonedMembers(r.State)
+	text := r.Out.Report(v1alpha1.ConditionClusterShared, metav1.ConditionTrue, v1alpha1.ReasonMembersAbandoned, p)
 	// Without this cause, the missing member list is put down to the network.
-	r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
-	r.Out.FailFirst(v1alpha1.ErrMembersAbandoned, text)
+	r.Out.DropFailures(v1alpha1.ErrListMembers)
+	r.Out.FailFirst(v1alpha1.ErrMembersAbandoned, p)
 	if isNew {
 		r.Out.Warn(v1alpha1.EventMembersAbandoned, text)
 	}

@@ -56,16 +56,17 @@ func (r *Reconciler) awaitBackups(ctx context.Context) error {
 		return err
 	}
 	if p := earlierData(s, backups); p.Cause != "" {
-		r.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrEarlierData, r.Out.Explain(p))
+		r.Out.AgainWithin(state.RequeueWaiting)
+		r.Out.FailWith(v1alpha1.ErrEarlierData, p)
 		return state.ErrSkipToStatus
 	}
 	switch age, unlisted := s.Clock.Since(s.Etcd.CreationTimestamp.Time), slices.IndexFunc(backups, hasNoResult); {
 	case unlisted >= 0:
-		r.Out.HoldChanges(v1alpha1.ReasonPreparing, fmt.Sprintf(
-			"Waiting for EtcdBackup %s to read its store, which may have the data of an earlier Etcd.", backups[unlisted].Name))
+		r.Out.HoldChanges(v1alpha1.ReasonPreparing, conditions.Plain(fmt.Sprintf(
+			"Waiting for EtcdBackup %s to read its store, which may have the data of an earlier Etcd.", backups[unlisted].Name)))
 		r.Out.AgainWithin(listingPause)
 	case len(backups) == 0 && age.Abs() < applyTime:
-		r.Out.HoldChanges(v1alpha1.ReasonPreparing, "Checking whether an EtcdBackup is applied together with this Etcd.")
+		r.Out.HoldChanges(v1alpha1.ReasonPreparing, conditions.Plain("Checking whether an EtcdBackup is applied together with this Etcd."))
 		r.Out.AgainWithin(applyTime - age.Abs())
 	default:
 		return nil

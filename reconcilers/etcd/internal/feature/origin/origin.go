@@ -55,20 +55,19 @@ func (r *Reconciler) ReportOutdated(ctx context.Context) error {
 		}
 	}
 	c, problem := outdated(e, backups)
-	c.Message = r.Out.Explain(problem)
 	// The data is still missing after its backup has been moved or deleted. A restore that changes the origin removes the condition.
 	was := meta.FindStatusCondition(r.Out.Status.Conditions, v1alpha1.ConditionDataOutdated)
 	if was != nil && was.Status == metav1.ConditionTrue && c.Status != metav1.ConditionTrue && acknowledgement(e) != "" {
-		c = *was
+		c, problem = *was, conditions.ProblemOf(r.Out.Status.Problems, *was)
 	}
 	if c.Reason == "" {
 		r.Out.RemoveConditions(v1alpha1.ConditionDataOutdated)
 		return nil
 	}
 	if c.Status == metav1.ConditionTrue && !r.State.IsTrue(v1alpha1.ConditionDataOutdated) {
-		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, c.Message)
+		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, conditions.Describe(problem))
 	}
-	r.Out.SetConditionStatus(v1alpha1.ConditionDataOutdated, c.Status, c.Reason, c.Message)
+	r.Out.Report(v1alpha1.ConditionDataOutdated, c.Status, c.Reason, problem)
 	return nil
 }
 

@@ -33,7 +33,7 @@ func (c checks) checkInterlock(ctx context.Context) replacing.Result {
 	if blocked, err := c.Act.IsBlocked(ctx); err != nil || !blocked {
 		return resultOfCall(err)
 	}
-	return replacing.Result{Verdict: replacing.Working, Reason: c.Out.Wait.Reason, Text: c.Out.Wait.Text}
+	return replacing.Result{Verdict: replacing.Working, Reason: c.Out.Wait.Reason, Text: c.Out.Wait.Message}
 }
 
 // checkNodes fails if a pod would not terminate. The other members would stay stopped while the restore waits for it.
@@ -127,7 +127,7 @@ func (c checks) checkSuccessors(ctx context.Context) replacing.Result {
 		}
 	}
 	if obstacle := c.stopObstacle(ctx, c.staging() == replacing.StagingComplete); obstacle != nil {
-		return stalled(v1alpha1.ReasonRestartBlocked, obstacle.Text, "a new pod might not start: "+obstacle.Cause)
+		return stalled(v1alpha1.ReasonRestartBlocked, conditions.Describe(*obstacle), "a new pod might not start: "+obstacle.Detail)
 	}
 	return c.checkConfigMap(ctx)
 }

@@ -205,7 +205,7 @@ func (r members) awaitRejoin(ctx context.Context) replacing.Result {
 		return replacing.Result{Verdict: replacing.Done, Text: text}
 	}
 	if !late {
-		r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
+		r.Out.DropFailures(v1alpha1.ErrListMembers)
 		return working(diagnose.WithPeriod(text))
 	}
 	text = diagnose.WithPeriod(text) + " The progress deadline has passed. Fix these members, or delete the EtcdOperation so that you can scale or restore the Etcd again: " +

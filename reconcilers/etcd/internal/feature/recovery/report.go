@@ -23,7 +23,7 @@ func (j *job) reportWait(ctx context.Context, d replacing.Decision) error {
 	}
 	isHibernating := j.State.IsRejoining() && j.State.Replicas() == 0
 	if !isHibernating { // A hold would keep the pods running.
-		j.Out.HoldChanges(cmp.Or(d.Reason, reason), d.Text)
+		j.Out.HoldChanges(cmp.Or(d.Reason, reason), conditions.Plain(d.Text))
 	}
 	if d.Reason == v1alpha1.ReasonRestartBlocked {
 		j.Out.RestartBlocked = true
@@ -105,7 +105,7 @@ func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string,
 	}
 	why = diagnose.WithPeriod(conditions.Cut(why, maxCause))
 	j.Out.Warn(v1alpha1.ReasonRestorePaused, fmt.Sprintf("EtcdOperation %s is paused: %s", op.Name, why))
-	text := fmt.Sprintf("%s The Etcd's data was not replaced, and this operation will not resume. %s: %s",
+	text := fmt.Sprintf("%s The Etcd's data was not replaced by this operation, which will not resume. %s: %s",
 		why, advice, command(guard.RestoreCommand{Namespace: op.Namespace, Spec: next}))
 	return j.Operations.Report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, text)
 }

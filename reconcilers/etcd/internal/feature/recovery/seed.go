@@ -247,8 +247,7 @@ func (r seeder) inheritProtocols(ctx context.Context) replacing.Result {
 	case render.SpecNamesTLS(n):
 		return done
 	case earlier == nil || !desired.CanInherit(n, *earlier):
-		message := r.Out.Explain(diagnose.UndecidedTLS(n, earlier))
-		r.Out.Fail(v1alpha1.ErrTLSUndecided, message)
+		r.Out.FailWith(v1alpha1.ErrTLSUndecided, diagnose.UndecidedTLS(n, earlier))
 		return working("Waiting for the spec to say whether this Etcd uses TLS.")
 	case r.Out.Status.PeerTLS == render.PeerTLSIf(earlier.PeerTLS):
 		return done

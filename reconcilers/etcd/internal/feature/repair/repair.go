@@ -119,9 +119,9 @@ func (r *Reconciler) repairOneOf(ctx context.Context, ordinals []int) error {
 				return err
 			}
 		case d.needsPerson:
-			r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(d.problem()))
+			r.Out.FailWith(v1alpha1.ErrReplaceMember, d.problem())
 		case d.waits && !r.Out.Activity.InProgress:
-			r.Out.SetActivity(r.Out.Explain(d.problem()))
+			r.Out.ReportActivity(d.problem())
 		}
 	}
 	return nil
@@ -261,11 +261,11 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	if d.action == v1alpha1.RepairReplace && mayBeOnlyCopy {
 		if err := r.KeepVolume(ctx, ordinal); err != nil {
 			f := factsOf(s, ordinal, r.Memory.hasFreeNode)
-			r.Out.Fail(v1alpha1.ErrReplaceMember, r.Out.Explain(v1alpha1.Problem{
+			r.Out.FailWith(v1alpha1.ErrReplaceMember, v1alpha1.Problem{
 				Cause:  fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data", pod.Name, d.text),
 				Detail: conditions.Sentence(err),
 				Steps:  f.advise("To replace the member and lose that data, run"),
-			}))
+			})
 			return nil
 		}
 	}

@@ -120,12 +120,9 @@ func (r *Reconciler) ReportHold(context.Context) error {
 
 // report drops the failures that would put the missing member list down to the network. It returns the message.
 func (r *Reconciler) report(p v1alpha1.Problem) string {
-	r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool {
-		return f.Code == v1alpha1.ErrListMembers || f.Code == v1alpha1.ErrOtherCluster
-	})
-	message := r.Out.Explain(p)
-	r.Out.HoldChanges(v1alpha1.ReasonHeldByRestore, message)
-	return message
+	r.Out.DropFailures(v1alpha1.ErrListMembers, v1alpha1.ErrOtherCluster)
+	r.Out.HoldChanges(v1alpha1.ReasonHeldByRestore, p)
+	return r.Out.Wait.Message
 }
 
 func releaseCommand(s *state.Observed) string {

@@ -73,7 +73,7 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	case next >= 0:
 		return r.announceRestart(s.Pod(next), action.DeletePod(ctx, s.Pod(next)))
 	case awaited != "":
-		r.Out.SetActivity(r.Out.Explain(awaitedProblem(s, awaited)))
+		r.Out.ReportActivity(awaitedProblem(s, awaited))
 		return nil
 	case nextWithOldTokenKey(s, states) >= 0:
 		return r.restartPod(ctx, action, s.Pod(nextWithOldTokenKey(s, states)))
@@ -176,7 +176,7 @@ func (r *Reconciler) awaitLastPod(name string) {
 	ready := s.Condition(v1alpha1.ConditionReady)
 	settled := s.IsTrue(v1alpha1.ConditionReady) || ready != nil && ready.Reason == v1alpha1.ReasonNoReadyPod
 	if restarting || !settled {
-		r.Out.AwaitRolling(cmp.Or(r.Out.Activity.Text, "Waiting for pod "+name+" to become ready.")) // A repair says more.
+		r.Out.AwaitRolling(cmp.Or(r.Out.Activity.Message, "Waiting for pod "+name+" to become ready.")) // A repair says more.
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
@@ -62,9 +63,10 @@ func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 		switch why := guard.SnapshotFailure(&b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); {
 		case guard.Answered(request, b.Status.Snapshots, s.Clock.Now()):
 		case why == "":
-			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Waiting for EtcdBackup %s to take a snapshot before %s.", b.Name, change))
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, conditions.Plain(fmt.Sprintf(
+				"Waiting for EtcdBackup %s to take a snapshot before %s.", b.Name, change)))
 		case holdsAll:
-			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "The change is waiting for a snapshot. "+waiver)
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, conditions.Plain("The change is waiting for a snapshot. "+waiver))
 			r.Out.Fail(v1alpha1.ErrSnapshotBefore, fmt.Sprintf("The snapshot before %s has not been taken yet. %s", change, why))
 		case holdsRelease: // Repairs and maintenance go on, because nobody may fix the backup for days.
 			isReleaseHeld = true
@@ -100,7 +102,9 @@ func (r *Reconciler) ReportSavedVersions(ctx context.Context) error {
 		}
 		for _, b := range backups {
 			if saved := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionVersionsSaved); saved != nil {
-				r.Out.SetCondition(saved.Type, true, saved.Reason, r.Out.Repeat(b.Status.Problems, saved.Message))
+				p := conditions.ProblemOf(b.Status.Problems, *saved)
+				p.Severity = v1alpha1.SeverityWarning
+				r.Out.Report(saved.Type, saved.Status, saved.Reason, p)
 				return nil
 			}
 		}

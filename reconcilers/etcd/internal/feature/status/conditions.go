@@ -3,11 +3,13 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -34,17 +36,22 @@ func (r *Reconciler) setQuorate() {
 	r.Out.Status.RecoveryCommand = remedy.Command() // The diagnosis omits its general advice if there is a command.
 	c := diagnose.Quorum(r.State, hadQuorum)
 	p := c.Problem
-	if lost := diagnose.LostVolumes(r.State).Cause; lost != "" && c.Status != metav1.ConditionTrue {
-		p.Cause, p.Detail = lost, diagnose.Sentences(p.Cause, p.Detail)
+	if lost := diagnose.LostVolumes(r.State); lost.Cause != "" && c.Status != metav1.ConditionTrue {
+		p.ID, p.Cause, p.Detail = lost.ID, lost.Cause, diagnose.Sentences(p.Cause, p.Detail)
 	}
-	c.Message = r.Out.Explain(remedy.AddTo(p))
+	if p = conditions.WithMessage(remedy.AddTo(p)); c.Reason == v1alpha1.ReasonNoQuorum && isStarting(r.State, p) {
+		p.Severity = v1alpha1.SeverityInfo
+	}
+	p.ID = cmp.Or(p.ID, c.Reason)
+	isOutage := r.State.View == nil && (c.Reason == v1alpha1.ReasonNoQuorum || c.Reason == v1alpha1.ReasonNamesUnanswered)
 	for i, f := range r.Out.Failures {
 		// An earlier step has described the same outage before the volumes were read, and so without the remedy.
-		if conditions.FindProblem(r.Out.Problems, f.Text).Cause == c.Problem.Cause {
-			r.Out.Failures[i].Text = c.Message
+		if isOutage && (f.ID == v1alpha1.ReasonNoQuorum || f.ID == v1alpha1.ReasonMembersAbandoned) {
+			r.Out.Failures[i] = p
+			r.Out.Failures[i].Code = f.Code
 		}
 	}
-	r.Out.SetConditionStatus(c.Type, c.Status, c.Reason, c.Message)
+	c.Message = r.Out.Report(c.Type, c.Status, c.Reason, p)
 	switch {
 	case c.Status == metav1.ConditionTrue && !hadQuorum:
 		r.Out.Inform(v1alpha1.EventQuorate, c.Message)
@@ -53,9 +60,24 @@ func (r *Reconciler) setQuorate() {
 	}
 }
 
+// isStarting reports whether the members lack a quorum only because they are new, or have just left hibernation.
+func isStarting(s *state.Observed, outage v1alpha1.Problem) bool {
+	before := s.Condition(v1alpha1.ConditionQuorate)
+	switch {
+	case len(outage.Steps) > 0 || outage.ID != "" && outage.ID != v1alpha1.ReasonNoQuorum:
+		return false
+	case !s.HasFormed():
+		return true
+	case before == nil:
+		return false
+	}
+	wasStarting := conditions.ProblemOf(s.Etcd.Status.Problems, *before).Severity == v1alpha1.SeverityInfo
+	return before.Reason == v1alpha1.ReasonHibernated || wasStarting && s.Clock.Since(before.LastTransitionTime.Time) < diagnose.StartTimeout
+}
+
 func (r *Reconciler) setReady() {
-	if reason, message := whyNotReady(r.State, r.Out); reason != "" {
-		r.Out.SetCondition(v1alpha1.ConditionReady, false, reason, message)
+	if reason, p := whyNotReady(r.State, r.Out); reason != "" {
+		r.Out.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, reason, p)
 		return
 	}
 	text := fmt.Sprintf("The cluster has %s. %s", diagnose.Count(r.State.Replicas(), "healthy voter"), diagnose.MismatchedVolumes(r.State, r.Out.ExpansionErrors))
@@ -63,89 +85,108 @@ func (r *Reconciler) setReady() {
 }
 
 // whyNotReady returns the most important difference from the spec, or an empty reason if there is none.
-func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string) {
-	n, lost := s.Replicas(), diagnose.LostVolumes(s)
+func whyNotReady(s *state.Observed, out *state.Outcome) (reason string, _ v1alpha1.Problem) {
+	n, lost, plain := s.Replicas(), diagnose.LostVolumes(s), conditions.Plain
 	switch {
 	case out.ChangesHeld && out.Wait.Reason != "" && (len(out.Failures) == 0 || n == 0):
-		return out.Wait.Reason, out.Wait.Text
+		return out.Wait.Reason, out.Wait.Problem
 	case lost.Cause != "":
-		return v1alpha1.ReasonVolumesLost, out.Explain(lost)
+		return v1alpha1.ReasonVolumesLost, lost
 	case s.IsPaused() && n != s.SetReplicas():
-		return v1alpha1.ReasonPaused, fmt.Sprintf("The Etcd has %d of %d replicas. %s", s.SetReplicas(), n, pausedMessage)
+		return v1alpha1.ReasonPaused, plain(fmt.Sprintf("The Etcd has %d of %d replicas. %s", s.SetReplicas(), n, pausedMessage))
 	case n == 0:
-		return v1alpha1.ReasonHibernated, "The Etcd is hibernated: spec.replicas is 0. Its PVCs and its membership are kept."
+		return v1alpha1.ReasonHibernated, plain("The Etcd is hibernated: spec.replicas is 0. Its PVCs and its membership are kept.")
 	case diagnose.IsDecommissioned(s):
-		return v1alpha1.ReasonDecommissioned, "All members of this Etcd have been removed from the cluster, " +
-			"which continues with other members. Delete this Etcd when you no longer need its volumes."
+		return v1alpha1.ReasonDecommissioned, plain("All members of this Etcd have been removed from the cluster, " +
+			"which continues with other members. Delete this Etcd when you no longer need its volumes.")
 	case len(out.Failures) > 0:
-		p := diagnose.WithStuckPods(s, conditions.FindProblem(out.Problems, out.Failures[0].Text))
+		p := diagnose.WithStuckPods(s, firstFailure(out))
 		if !s.IsTrue(v1alpha1.ConditionQuorate) {
 			p = diagnose.FindQuorumRemedy(s).AddTo(p)
 		}
-		return v1alpha1.ReasonBlocked, out.Explain(p)
+		return v1alpha1.ReasonBlocked, conditions.WithMessage(p)
 	case s.View == nil:
-		return v1alpha1.ReasonNoQuorum, s.Condition(v1alpha1.ConditionQuorate).Message
+		return v1alpha1.ReasonNoQuorum, conditions.ProblemOf(out.Problems, *s.Condition(v1alpha1.ConditionQuorate))
 	}
 	switch unhealthy, alarms, leftover := diagnose.Unhealthy(s), diagnose.Alarms(s), s.OwnMembers(n); {
 	case unhealthy.Cause != "":
-		return v1alpha1.ReasonMemberUnhealthy, out.Explain(unhealthy)
+		if len(unhealthy.Steps) == 0 && s.IsScalingOut() && !slices.ContainsFunc(s.View.Members, isUnhealthyVoter) {
+			unhealthy.Severity = v1alpha1.SeverityInfo // The progress deadline limits the wait for the new members.
+		}
+		return v1alpha1.ReasonMemberUnhealthy, unhealthy
 	case alarms != "":
-		return v1alpha1.ReasonAlarmRaised, alarms
+		return v1alpha1.ReasonAlarmRaised, plain(alarms)
 	case len(leftover) > 0:
-		return v1alpha1.ReasonLeftoverMembers, fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.",
-			diagnose.Count(len(leftover), "member"), n, leftover[0].Label())
+		p := plain(fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.",
+			diagnose.Count(len(leftover), "member"), n, leftover[0].Label()))
+		if out.Status.ScaleOperation != nil {
+			p.Severity = v1alpha1.SeverityInfo
+		}
+		return v1alpha1.ReasonLeftoverMembers, p
 	case out.RestartBlocked:
-		return out.Wait.Reason, out.Wait.Text
+		return out.Wait.Reason, out.Wait.Problem
+	case out.Rolling && out.Activity.Message != "":
+		return v1alpha1.ReasonRollingOut, out.Activity.Problem
 	case out.Rolling:
-		return v1alpha1.ReasonRollingOut, cmp.Or(out.Activity.Text, "A rolling update is in progress.")
+		return v1alpha1.ReasonRollingOut, plain("A rolling update is in progress.")
 	case out.Status.ScaleOperation != nil:
-		return string(out.Status.ScaleOperation.Type), diagnose.ScaleOperation(s)
+		return string(out.Status.ScaleOperation.Type), plain(diagnose.ScaleOperation(s))
 	case len(s.Pods) > 0 && !s.HasReadyPod():
 		// The controller reaches the members by their own names, before any client can.
-		return v1alpha1.ReasonNoReadyPod, diagnose.Sentences("No pod is ready, so Service "+s.Names.ClientService()+" has no endpoints", diagnose.ProbeFailure(s))
+		return v1alpha1.ReasonNoReadyPod,
+			plain(diagnose.Sentences("No pod is ready, so Service "+s.Names.ClientService()+" has no endpoints", diagnose.ProbeFailure(s)))
 	}
-	return "", ""
+	return "", v1alpha1.Problem{}
 }
 
-// setProgress sets Reconciling for work that continues by itself, and Stalled for work that needs a person.
-func (r *Reconciler) setProgress() {
+func isUnhealthyVoter(m guard.Member) bool { return !m.Learner && !m.Healthy }
+
+// setProgress sets Reconciling for work that continues by itself, and Stalled for work that needs a person. awaited is the problem
+// that status.lastOperation describes.
+func (r *Reconciler) setProgress(awaited v1alpha1.Problem) {
 	s, out := r.State, r.Out
-	only := func(set, remove, reason, message string) {
+	only := func(set, remove, reason string, p v1alpha1.Problem) {
 		out.RemoveConditions(remove)
-		out.SetCondition(set, true, reason, message)
+		out.Report(set, metav1.ConditionTrue, reason, p)
 	}
 	switch lost := diagnose.LostVolumes(s); {
 	case out.Wait.Reason == v1alpha1.ReasonHeldByRestore, out.Wait.Reason == v1alpha1.ReasonDeadlineExceeded:
-		only(v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling, out.Wait.Reason, out.Wait.Text)
+		only(v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling, out.Wait.Reason, out.Wait.Problem)
 	case out.Wait.Reason != "":
-		only(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled, out.Wait.Reason, out.Wait.Text)
+		only(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled, out.Wait.Reason, out.Wait.Problem)
 	case lost.Cause != "":
-		only(v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling, v1alpha1.ReasonVolumesLost, out.Explain(lost))
+		only(v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling, v1alpha1.ReasonVolumesLost, lost)
 	case out.Status.ScaleOperation == nil || s.Replicas() == 0 || s.IsPaused():
 		out.RemoveConditions(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled)
 	default:
-		r.setScaleProgress()
+		r.setScaleProgress(awaited)
 	}
 }
 
 // setScaleProgress uses the transition time of Reconciling as the time of the last progress. A changed
 // message resets that time, and with it the progress deadline.
-func (r *Reconciler) setScaleProgress() {
+func (r *Reconciler) setScaleProgress(awaited v1alpha1.Problem) {
 	s, out := r.State, r.Out
-	message, unschedulable := progressMessage(s), diagnose.UnschedulableScaleOut(s)
-	if before := s.Condition(v1alpha1.ConditionReconciling); before == nil || before.Message != message {
+	progress := v1alpha1.Problem{ID: string(out.Status.ScaleOperation.Type), Cause: progressMessage(s)}
+	if before := s.Condition(v1alpha1.ConditionReconciling); before == nil || before.Message != progress.Cause {
 		out.RemoveConditions(v1alpha1.ConditionReconciling)
 	}
-	out.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, message)
+	out.Report(v1alpha1.ConditionReconciling, metav1.ConditionTrue, v1alpha1.ReasonInProgress, progress)
 	waited := s.Clock.Since(s.Condition(v1alpha1.ConditionReconciling).LastTransitionTime.Time)
 	out.Metrics.ObserveWait(s.Etcd, waited)
-	switch {
+	switch unschedulable := diagnose.UnschedulableScaleOut(s); {
 	case waited >= s.ProgressDeadline():
-		wait := cmp.Or(out.Status.LastOperation.Description, diagnose.ScaleOperation(s))
-		message = out.ExplainWith(fmt.Sprintf("No progress for %s", s.ProgressDeadline()), wait)
-		out.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonDeadlineExceeded, message)
+		cause := fmt.Sprintf("No progress for %s", s.ProgressDeadline())
+		awaited.Message = conditions.Quote(cause, cmp.Or(out.Status.LastOperation.Description, diagnose.ScaleOperation(s))).Message
+		awaited.Cause, awaited.Severity = conditions.Quote(cause, awaited.Cause).Message, v1alpha1.SeverityWarning
+		out.Report(v1alpha1.ConditionStalled, metav1.ConditionTrue, v1alpha1.ReasonDeadlineExceeded, awaited)
 	case unschedulable.Cause != "":
-		out.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonUnschedulable, out.Explain(unschedulable))
+		// These problems are about the same pods.
+		if ready := conditions.ProblemOf(out.Problems, *s.Condition(v1alpha1.ConditionReady)); ready.ID == v1alpha1.ReasonMemberUnhealthy ||
+			ready.ID == v1alpha1.ReasonNoQuorum {
+			unschedulable.ID = ready.ID
+		}
+		out.Report(v1alpha1.ConditionStalled, metav1.ConditionTrue, v1alpha1.ReasonUnschedulable, unschedulable)
 	default:
 		out.RemoveConditions(v1alpha1.ConditionStalled)
 	}

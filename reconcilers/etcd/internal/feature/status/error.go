@@ -11,28 +11,25 @@ import (
 )
 
 // FailureOf describes the error of a failed reconcile.
-func FailureOf(err error) state.Failure {
-	return state.Failure{Code: v1alpha1.ErrReconcile, Text: "The reconcile failed: " + conditions.Sentence(err) + " Quorate will retry."}
+func FailureOf(err error) v1alpha1.Problem {
+	return v1alpha1.Problem{Code: v1alpha1.ErrReconcile, Cause: "The reconcile failed: " + conditions.Sentence(err) + " Quorate will retry."}
 }
 
 // ReportFailure writes why a reconcile has failed into the stored status. The rest of the status
 // stays as it was, because the reconcile may not have observed anything.
-func (r *Reconciler) ReportFailure(ctx context.Context, failure state.Failure) error {
+func (r *Reconciler) ReportFailure(ctx context.Context, failure v1alpha1.Problem) error {
 	out := r.Out
 	out.Reset(out.Stored)
-	out.Pending, out.Failures = nil, []state.Failure{failure}
-	for _, e := range out.Status.LastErrors {
-		if e.Code != v1alpha1.ErrReconcile && e.Code != v1alpha1.ErrTooLarge {
-			out.Fail(e.Code, e.Description)
-		}
-	}
+	out.Pending, out.Failures = nil, conditions.ErrorProblems(out.Status.Problems, out.Status.LastErrors)
+	out.DropFailures(v1alpha1.ErrReconcile, v1alpha1.ErrTooLarge)
+	out.FailFirst(failure.Code, failure)
+	r.setLastErrors()
 	// Other reasons say more, and later reconciles depend on some of them.
 	if ready := r.State.Condition(v1alpha1.ConditionReady); ready == nil || ready.Status == metav1.ConditionTrue || ready.Reason == v1alpha1.ReasonBlocked {
-		out.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonBlocked, out.Failures[0].Text)
+		out.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, v1alpha1.ReasonBlocked, firstFailure(out))
 	}
 	_ = r.Begin(ctx) // It never fails.
 	out.Activity = state.Activity{}
-	r.setLastErrors()
 	r.setLastOperation()
 	out.Metrics.ObserveStatus(r.State.Etcd)
 	return out.WriteStatus(ctx)

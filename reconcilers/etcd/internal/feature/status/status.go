@@ -75,8 +75,7 @@ func (r *Reconciler) Update(context.Context) error {
 	r.setMemberDisrupted()
 	r.setVotersAtRisk()
 	r.setLastErrors()
-	r.setLastOperation()
-	r.setProgress()
+	r.setProgress(r.setLastOperation())
 	r.Out.ListProblems()
 	r.Out.Metrics.ObserveMembers(s.Etcd, s.View)
 	r.Out.Metrics.ObserveStatus(s.Etcd)
@@ -111,9 +110,9 @@ func (r *Reconciler) setLastErrors() {
 	before := r.Out.Status.LastErrors
 	var after []v1alpha1.LastError
 	for _, f := range r.Out.Failures[:min(len(r.Out.Failures), maxErrors)] {
-		next := v1alpha1.LastError{Code: f.Code, Description: conditions.Cut(conditions.WithoutRPC(f.Text), conditions.MaxMessage), ObservedAt: r.State.Now()}
+		next := v1alpha1.LastError{Code: f.Code, Description: f.Message, ObservedAt: r.State.Now()}
 		if !slices.ContainsFunc(before, func(e v1alpha1.LastError) bool { return e.Code == f.Code }) {
-			r.Out.Warn(v1alpha1.EventBlocked, string(f.Code)+": "+f.Text)
+			r.Out.Warn(v1alpha1.EventBlocked, string(f.Code)+": "+f.Message)
 		}
 		// Several failures may have one code, such as those of three expired certificates.
 		for _, e := range before {
@@ -128,24 +127,29 @@ func (r *Reconciler) setLastErrors() {
 			r.Out.Inform(v1alpha1.EventUnblocked, string(e.Code)+" is resolved.")
 		}
 	}
-	r.Out.Status.LastErrors = after
+	r.Out.Status.LastErrors, r.Out.Problems = after, slices.Concat(r.Out.Failures, r.Out.Problems)
 }
 
-func (r *Reconciler) setLastOperation() {
+// setLastOperation returns the problem that its description is about.
+func (r *Reconciler) setLastOperation() (subject v1alpha1.Problem) {
 	s, out := r.State, r.Out
 	result := v1alpha1.StateSucceeded
 	var text, activity string
+	work := out.Activity.Problem
 	switch ready := s.Condition(v1alpha1.ConditionReady); {
 	case len(out.Failures) > 0:
-		result, text = v1alpha1.StateError, out.Failures[0].Text
-		activity = conditions.Cut(conditions.WithoutRPC(out.Activity.Text), conditions.MaxMessage)
+		subject = firstFailure(out)
+		result, text, activity = v1alpha1.StateError, subject.Message, work.Message
 		// The activity may be the cause of the failure. Nothing may follow a command, because it would be pasted too.
-		if steps := conditions.FindProblem(out.Problems, text).Steps; activity != "" && (len(steps) == 0 || steps[len(steps)-1].Command == "") {
+		if steps := subject.Steps; activity != "" && (len(steps) == 0 || steps[len(steps)-1].Command == "") {
 			text = diagnose.WithPeriod(text) + " " + activity
 		}
 	case out.Activity.InProgress, out.Status.ScaleOperation != nil && s.Replicas() > 0,
 		ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonHibernated && ready.Reason != v1alpha1.ReasonDecommissioned:
-		result, text = v1alpha1.StateRequeue, cmp.Or(out.Activity.Text, ready.Message)
+		if work.Message == "" {
+			work = conditions.ProblemOf(out.Problems, *ready)
+		}
+		result, text, subject = v1alpha1.StateRequeue, work.Message, work
 		out.AgainWithin(state.RequeueWaiting)
 	case ready.Status != metav1.ConditionTrue:
 		text = ready.Message
@@ -159,4 +163,14 @@ func (r *Reconciler) setLastOperation() {
 		last.State, last.Description, last.RunID, last.LastUpdateTime = result, text, r.RunID, s.Now()
 	}
 	out.Status.LastOperation.Activity = activity
+	work.Conditions, work.LastOperation = nil, true
+	out.Problems = slices.Insert(out.Problems, 0, work)
+	return subject
+}
+
+// firstFailure returns the failure that the others follow from, with the ID that it has in status.problems.
+func firstFailure(out *state.Outcome) v1alpha1.Problem {
+	p := out.Failures[0]
+	p.ID, p.Code = cmp.Or(p.ID, string(p.Code)), ""
+	return p
 }

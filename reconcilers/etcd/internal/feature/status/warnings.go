@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 )
 
@@ -19,11 +20,10 @@ func (r *Reconciler) setMemberDisrupted() {
 	at, before := metav1.NewTime(d.At).Rfc3339Copy(), s.Condition(v1alpha1.ConditionMemberDisrupted)
 	switch {
 	case d.Reason != "" && s.Clock.Since(at.Time) < disruptionShownFor && (before == nil || !at.Before(&before.LastTransitionTime)):
-		message := r.Out.Explain(d.Problem())
 		if before == nil || !at.Equal(&before.LastTransitionTime) {
-			r.Out.Warn(v1alpha1.EventMemberDisrupted, message)
+			r.Out.Warn(v1alpha1.EventMemberDisrupted, conditions.Describe(d.Problem()))
 		}
-		r.Out.SetCondition(v1alpha1.ConditionMemberDisrupted, true, d.Reason, message)
+		r.Out.Report(v1alpha1.ConditionMemberDisrupted, metav1.ConditionTrue, d.Reason, d.Problem())
 		s.Condition(v1alpha1.ConditionMemberDisrupted).LastTransitionTime = at
 	case before == nil:
 	case before.ObservedGeneration != s.Etcd.Generation, s.Clock.Since(before.LastTransitionTime.Time) >= disruptionShownFor:
@@ -37,13 +37,12 @@ func (r *Reconciler) setVotersAtRisk() {
 		r.Out.RemoveConditions(v1alpha1.ConditionVotersAtRisk)
 		return
 	}
-	message := r.Out.Explain(problem)
 	if reason == v1alpha1.ReasonVotersUnchecked { // It gets no event, because etcd may just be writing the snapshot.
-		r.Out.SetConditionStatus(v1alpha1.ConditionVotersAtRisk, metav1.ConditionUnknown, reason, message)
+		r.Out.Report(v1alpha1.ConditionVotersAtRisk, metav1.ConditionUnknown, reason, problem)
 		return
 	}
 	if before := r.State.Condition(v1alpha1.ConditionVotersAtRisk); before == nil || before.Reason != reason {
-		r.Out.Warn(v1alpha1.EventVotersAtRisk, message)
+		r.Out.Warn(v1alpha1.EventVotersAtRisk, conditions.Describe(problem))
 	}
-	r.Out.SetCondition(v1alpha1.ConditionVotersAtRisk, true, reason, message)
+	r.Out.Report(v1alpha1.ConditionVotersAtRisk, metav1.ConditionTrue, reason, problem)
 }

@@ -104,7 +104,7 @@ func (r *Reconciler) StartDowngrade(ctx context.Context) error {
 	target := v1alpha1.Release(guard.Release{Major: requested.Major, Minor: requested.Minor}.String())
 	if r.Out.Status.Downgrade != target {
 		r.Out.Status.Downgrade = target
-		r.Out.Inform(v1alpha1.EventDowngrade, r.Out.Activity.Text)
+		r.Out.Inform(v1alpha1.EventDowngrade, r.Out.Activity.Message)
 	}
 	if err := r.Out.WriteStatus(ctx); err != nil {
 		return err

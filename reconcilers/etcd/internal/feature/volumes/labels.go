@@ -41,11 +41,12 @@ func (r *Reconciler) LabelVolumes(ctx context.Context) error {
 // ReportUnprotected reports a PersistentVolume that could not be read or labeled.
 func (r *Reconciler) ReportUnprotected(context.Context) error {
 	if err := cmp.Or(r.State.VolumesErr, r.labelErr); err != nil {
-		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrSyncResource, r.Out.Explain(v1alpha1.Problem{
+		r.Out.AgainWithin(state.RequeueBlocked)
+		r.Out.FailWith(v1alpha1.ErrSyncResource, v1alpha1.Problem{
 			Cause:  "Quorate cannot protect the members' PersistentVolumes",
 			Detail: conditions.Sentence(err),
 			Steps:  conditions.Do("Allow the manager to get PersistentVolumes, and to give them the label " + v1alpha1.LabelMemberOf),
-		}))
+		})
 	}
 	return nil
 }

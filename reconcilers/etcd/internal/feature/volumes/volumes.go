@@ -64,7 +64,7 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 	})
 	r.findRecordedChanges(ctx)
 	if lost := diagnose.LostVolumes(s); lost.Cause != "" {
-		r.Out.FailFirst(v1alpha1.ErrVolumesLost, r.Out.Explain(lost))
+		r.Out.FailFirst(v1alpha1.ErrVolumesLost, lost)
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func (r *Reconciler) RetainVolumes(ctx context.Context) error {
 	}
 	ordinals := s.VotersLosingVolumes()
 	if r.Out.Metrics.ObserveDeletedVolumes(s.Etcd, len(ordinals)); len(ordinals) > 0 {
-		r.Out.Fail(v1alpha1.ErrVolumeTerminating, r.Out.Explain(diagnose.DeletedVolumes(s, r.Out.ChangesHeld)))
+		r.Out.FailWith(v1alpha1.ErrVolumeTerminating, diagnose.DeletedVolumes(s, r.Out.ChangesHeld))
 	}
 	var errs []error
 	for _, i := range ordinals {
@@ -220,7 +220,7 @@ func (r *Reconciler) reportGone(retained v1alpha1.RetainedVolume, ordinal int, i
 			retained.Volume, retained.Member, retained.ReclaimPolicy))
 		return true
 	case !s.IsLosingVolume(ordinal) || s.PVC(ordinal) == nil: // Otherwise DeletedVolumes has the steps.
-		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, r.Out.Explain(diagnose.GoneVolume(s, ordinal, retained.Volume)))
+		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, diagnose.GoneVolume(s, ordinal, retained.Volume))
 	}
 	return false
 }
@@ -274,7 +274,7 @@ func (r *Reconciler) rebind(ctx context.Context, volume *corev1.PersistentVolume
 	}
 	// The StatefulSet was faster, and its PVC got a new volume. Its next PVC gets the reserved one only if that fits.
 	if why := whyUnfit(volume, pvc); why != "" && ordinal < r.State.SetReplicas() {
-		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, r.Out.Explain(unfitProblem(r.State.Names, ordinal, volume.Name, why)))
+		r.Out.FailFirst(v1alpha1.ErrVolumeTerminating, unfitProblem(r.State.Names, ordinal, volume.Name, why))
 		return nil
 	}
 	if !pvc.DeletionTimestamp.IsZero() || r.Remote.Disk(ctx, ordinal).State != v1alpha1.DiskEmpty {

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -33,7 +34,7 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	override := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")
 	switch hasBudget := desired.WantsPDB(s) && s.Replicas() > 0; {
 	case hasBudget && found.DataDisputed:
-		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, r.Out.Explain(v1alpha1.Problem{
+		r.Out.Report(v1alpha1.ConditionDrainsBlocked, metav1.ConditionTrue, v1alpha1.ReasonDataDisputed, v1alpha1.Problem{
 			Cause: "Node drains wait until the members have the same data, because a member that is away for long receives the leader's data.",
 			Steps: []v1alpha1.ProblemStep{
 				{Text: stepToEndDispute(s)},
@@ -43,16 +44,16 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 					Command: override,
 				},
 			},
-		}))
+		})
 	case hasBudget && desired.DrainsWaitForOtherSide(s):
-		r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonClusterShared, r.Out.Explain(v1alpha1.Problem{
+		r.Out.Report(v1alpha1.ConditionDrainsBlocked, metav1.ConditionTrue, v1alpha1.ReasonClusterShared, v1alpha1.Problem{
 			Cause: "Node drains wait, because voters in status.foreignMembers are down or cannot be checked, " +
 				"so the quorum needs all available members of this Etcd.",
 			Steps: []v1alpha1.ProblemStep{
 				{Text: "Repair those voters, or finish or cancel the migration"},
 				{Text: "To let one pod go although the cluster may lose its quorum, run this with the pod's name", Command: override},
 			},
-		}))
+		})
 	default:
 		r.Out.RemoveConditions(v1alpha1.ConditionDrainsBlocked)
 	}
