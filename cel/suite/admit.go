@@ -152,3 +152,28 @@ func dropNulls(value any) {
 		}
 	}
 }
+
+// withoutOmissions leaves out the required fields that the old object lacks too, because cases are brief.
+func (k *kind) withoutOmissions(faults []fault, old map[string]any) []fault {
+	omitted := only(k.valueFaults(old, nil), field.ErrorTypeRequired)
+	return slices.DeleteFunc(faults, func(f fault) bool {
+		return slices.ContainsFunc(omitted, func(other fault) bool { return other.problem == f.problem })
+	})
+}
+
+// removedFields returns the required fields that an update removes.
+func (k *kind) removedFields(object, old map[string]any) []fault {
+	if object == nil || old == nil {
+		return nil
+	}
+	return slices.DeleteFunc(only(k.valueFaults(object, old), field.ErrorTypeRequired), func(f fault) bool { return !hasPath(old, f.path) })
+}
+
+// hasPath follows only mappings, because an index need not mean the same item in two lists.
+func hasPath(value any, path []string) bool {
+	for _, step := range path {
+		fields, _ := value.(map[string]any)
+		value = fields[step]
+	}
+	return value != nil
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -104,7 +103,7 @@ func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
 	if err != nil {
 		return nil, err
 	}
-	request, err := k.request(c, resource)
+	request, err := newRequest(k, c, resource)
 	problems := []error{err, expectsOnly(rule, c)}
 	if c.Controller {
 		request.User, err = b.folder.controller(c)
@@ -203,11 +202,4 @@ func vacuity(meant, fired bool) string {
 		return "the case sets fires: false, but the rule was evaluated"
 	}
 	return ""
-}
-
-func compareWarnings(want, got []string) []string {
-	if want == nil || slices.Equal(want, got) {
-		return nil
-	}
-	return []string{fmt.Sprintf("the warnings differ\nwant: %q\ngot:  %q", want, got)}
 }

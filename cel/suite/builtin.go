@@ -93,20 +93,3 @@ func (k *kind) nameValidator() apivalidation.ValidateNameFunc {
 	}
 	return apivalidation.NameIsDNSSubdomain
 }
-
-// needsCRDs reports whether a rule judges or reads a custom resource.
-func needsCRDs(c *cel.Catalogue) bool {
-	builtIns := resources.BuiltIns()
-	for _, r := range c.Rules {
-		resources := []string{r.AppliesTo()[0]}
-		for _, read := range r.Live {
-			resources = append(resources, read.Resource)
-		}
-		for _, resource := range resources {
-			if _, ok := builtIns[resource]; !ok {
-				return true
-			}
-		}
-	}
-	return false
-}

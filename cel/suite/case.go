@@ -9,13 +9,6 @@ import (
 	"github.com/quorate/quorate/cel"
 )
 
-// Position is a place in a file; Line and Column count from 1.
-type Position struct {
-	File   string `json:"file"`
-	Line   int    `json:"line"`
-	Column int    `json:"column"`
-}
-
 // File is one case file: the cases of one rule.
 type File struct {
 	Path string
@@ -156,3 +149,5 @@ func (l LayerExpect) over(common LayerExpect) LayerExpect {
 	}
 	return l
 }
+
+func (c *Case) expectsInvalid() bool { return c.Expect.Common.Verdict == SchemaRefusal }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -187,4 +188,46 @@ func overlay(base, top any, keepNull bool) any {
 func mergePatch(object, patch map[string]any) map[string]any {
 	merged, _ := overlay(runtime.DeepCopyJSON(object), patch, false).(map[string]any)
 	return runtime.DeepCopyJSON(merged)
+}
+
+// DefaultNow is the variable now in a case that does not set it.
+var DefaultNow = time.Date(2030, time.January, 1, 12, 0, 0, 0, time.UTC)
+
+// factsForm is a case's facts as they are written.
+type factsForm struct {
+	Voters             int64    `json:"voters"`
+	HealthyVoters      int64    `json:"healthyVoters"`
+	Operations         []string `json:"operations"`
+	LastVerifiedBackup any      `json:"lastVerifiedBackup"`
+}
+
+// readCluster reads the fields of a case that describe the cluster.
+func (c *Case) readCluster(merged map[string]any) error {
+	facts, _ := merged["facts"].(map[string]any)
+	c.Facts.Voters, _ = facts["voters"].(int64)
+	c.Facts.HealthyVoters, _ = facts["healthyVoters"].(int64)
+	c.Facts.Operations = texts(facts["operations"])
+	c.NamespaceLabels = map[string]string{}
+	labels, _ := merged["namespaceLabels"].(map[string]any)
+	for key, value := range labels {
+		c.NamespaceLabels[key] = fmt.Sprint(value)
+	}
+	if params, ok := merged["params"].([]any); ok {
+		c.Params = []map[string]any{}
+		for _, param := range params {
+			object, _ := param.(map[string]any)
+			c.Params = append(c.Params, object)
+		}
+	}
+	return errors.Join(c.readTime(&c.Now, merged["now"], "now"), c.readTime(&c.Facts.LastVerifiedBackup, facts["lastVerifiedBackup"], "facts", "lastVerifiedBackup"))
+}
+
+func (c *Case) readTime(into *time.Time, value any, path ...string) (err error) {
+	if value == nil {
+		return nil
+	}
+	if *into, err = time.Parse(time.RFC3339, text(value)); err != nil {
+		return c.source.errorf(c.source.at(path...), "%s: must be a time such as 2030-01-01T12:00:00Z", joined(path))
+	}
+	return nil
 }

@@ -2,8 +2,11 @@ package suite
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
+
+	"github.com/quorate/quorate/cel"
 )
 
 // objectFiles maps the fields of a case that hold an object to those that name its file.
@@ -49,4 +52,32 @@ func readObjectFile(fsys fs.FS, name, field string, src source) (manifest, error
 		return manifest{}, src.errorf(src.at(field), "%s: %s must have one object, but has %d", field, name, len(found))
 	}
 	return found[0], nil
+}
+
+// Errors of Explain.
+var (
+	ErrNoRule = errors.New("no such rule")
+	ErrNoCase = errors.New("no such case")
+)
+
+// Case finds a case by its name.
+func (f *File) Case(name string) (*Case, error) {
+	for _, c := range f.Cases {
+		if c.Name == name {
+			return c, nil
+		}
+	}
+	return nil, fmt.Errorf("%w: %q in %s", ErrNoCase, name, f.Path)
+}
+
+// ObjectsCase makes a case of two objects, as from files; file is named in
+// errors. Without a new object it is a deletion, without an old one a creation.
+func ObjectsCase(file string, before, after map[string]any) *Case {
+	c := &Case{Name: file, At: Position{File: file}, Old: before, New: after, User: DefaultUser, source: source{file: file}}
+	c.isOnlyObjects = true
+	if after == nil {
+		c.Operation = cel.Delete
+	}
+	c.Operation = operationOf(c)
+	return c
 }

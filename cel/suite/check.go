@@ -52,7 +52,7 @@ type CheckOptions struct {
 // report. The CRDs, Namespaces, policies and parameters among the inputs are used for the other
 // objects. An error means that the context ended.
 func Check(ctx context.Context, fsys fs.FS, inputs []Input, o CheckOptions) (*Report, error) {
-	c := &checker{runner: runner{fsys: fsys, report: &Report{Cases: []CaseResult{}}}, CheckOptions: o, skipped: map[need]map[string]bool{}}
+	c := &checker{reporter: reporter{fsys: fsys, report: &Report{Cases: []CaseResult{}}}, CheckOptions: o, skipped: map[need]map[string]bool{}}
 	for _, dir := range o.Unread {
 		c.skipFile(needsRecursion, dir)
 	}
@@ -70,7 +70,7 @@ func Check(ctx context.Context, fsys fs.FS, inputs []Input, o CheckOptions) (*Re
 }
 
 type checker struct {
-	runner
+	reporter
 	CheckOptions
 	// library has the inputs, and after them the rules' manifests, which are also in given.
 	library *library
@@ -262,7 +262,7 @@ func (c *checker) ownRuleFaults(s *subject) (faults []fault) {
 	if len(s.faults) > 0 || s.isDeletion() || !s.is(v1alpha1.GroupVersion.String(), ownRuleKind) {
 		return nil
 	}
-	if _, err := c.library.readOwnRule(c.fsys, s.manifest); err != nil {
+	if _, err := readOwnRule(c.library, c.fsys, s.manifest); err != nil {
 		for _, one := range flatten(err) {
 			_, problem := positionOf(one, Position{})
 			path, _, _ := strings.Cut(problem, ": ")
@@ -270,17 +270,4 @@ func (c *checker) ownRuleFaults(s *subject) (faults []fault) {
 		}
 	}
 	return faults
-}
-
-// describe adds its line to each fault that is not at the case's position.
-func (m manifest) describe(faults []fault, reported Position) (texts []string) {
-	for _, f := range faults {
-		if at := m.source().at(f.path...); at.Line != reported.Line {
-			f.problem += fmt.Sprintf(" (line %d)", at.Line)
-		}
-		if !slices.Contains(texts, f.problem) {
-			texts = append(texts, f.problem)
-		}
-	}
-	return texts
 }

@@ -134,10 +134,6 @@ func (c *checker) refuseBareLists(file string, nodes []*yaml.Node) {
 	}
 }
 
-func (m manifest) isKustomization() bool {
-	return m.group() == "kustomize.config.k8s.io" || yamlfile.IsKustomization(m.file) && m.apiVersion() == ""
-}
-
 // skipKustomization lets a strict check pass only if Kustomize would print the files that were read as they are.
 func (c *checker) skipKustomization(m manifest, read []string) {
 	onlyLists := true

@@ -55,8 +55,6 @@ func (c *checker) hasRules(folders []*Folder) bool {
 	})
 }
 
-func (f *Folder) hasRuleFiles() bool { return f.Catalogue != nil && len(f.Catalogue.Rules) > 0 }
-
 // isGiven reports whether the rules have this manifest.
 func (c *checker) isGiven(m manifest) bool { return slices.ContainsFunc(c.given, m.isSame) }
 
@@ -141,7 +139,7 @@ func (c *checker) loadFile(file string) (*Folder, error) {
 		return nil, fmt.Errorf("%w: the file has no manifest; for rule files, name their directory", ErrNoFolder)
 	}
 	f := &Folder{library: &library{manifests: manifests}}
-	f.own, err = f.library.ownRules(c.fsys)
+	f.own, err = ownRules(f.library, c.fsys)
 	return f, err
 }
 
@@ -190,7 +188,7 @@ func (c *checker) addJudges(folders []*Folder, subjects []*subject) {
 	for _, m := range definitions {
 		switch {
 		case m.is(v1alpha1.GroupVersion.String(), ownRuleKind):
-			if own, err := c.library.readOwnRule(c.fsys, m); err == nil { // Its folder or its own case reports the error.
+			if own, err := readOwnRule(c.library, c.fsys, m); err == nil { // Its folder or its own case reports the error.
 				c.addOwnRule(own)
 			}
 		case m.group() != admissionv1.GroupName:

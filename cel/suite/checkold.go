@@ -89,17 +89,6 @@ func (c *checker) readOld() objectSet {
 	return existing
 }
 
-// anyVersionOf returns a served version of a manifest's kind, or nil.
-func (l *library) anyVersionOf(m manifest) *kind {
-	for _, served := range l.servedKinds() {
-		if served.Kind == m.kind() && served.Group == m.group() {
-			k, _ := l.kindOf(served.GroupVersion(), served.Kind) // The new manifest reports the error.
-			return k
-		}
-	}
-	return nil
-}
-
 // oldObject returns an existing object as the API server reads it, in the version of the new one. It
 // returns nil if the request has to be judged as a creation.
 func (c *checker) oldObject(s *subject, m manifest) (map[string]any, error) {

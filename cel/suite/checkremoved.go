@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -13,7 +14,7 @@ import (
 // prepareRemoved returns a deletion for each old object that no manifest updates.
 func (c *checker) prepareRemoved(existing, applied objectSet) (subjects []*subject) {
 	for _, key := range slices.SortedFunc(maps.Keys(existing), func(a, b objectKey) int {
-		return compareText(a.String()+" "+a.group, b.String()+" "+b.group)
+		return strings.Compare(a.String()+" "+a.group, b.String()+" "+b.group)
 	}) {
 		if len(applied[key]) > 0 {
 			continue

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apiserver/pkg/authentication/user"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -71,17 +71,6 @@ func covers(rule *cel.Rule, r *cel.Request) bool {
 // bindsController needs a layer other than the webhook, which is not called for the controller.
 func bindsController(rule *cel.Rule) bool {
 	return rule.Binds == cel.BindsEveryone && (rule.In(cel.LayerCRD) || rule.In(cel.LayerVAP))
-}
-
-// hasLabels reports whether an object has the labels of a folder's match.
-func hasLabels(object map[string]any, wanted map[string]string) bool {
-	labels := (&unstructured.Unstructured{Object: object}).GetLabels()
-	for key, want := range wanted {
-		if value, ok := labels[key]; !ok || want != "*" && value != want {
-			return false
-		}
-	}
-	return true
 }
 
 // addCatalogue judges a folder's rule files. judgeByCRD has the other validations of its CRDs.
@@ -233,12 +222,6 @@ func (c *checker) ownJudge(own *cel.UserRule) manifestJudge {
 	}
 }
 
-// selects is true for a selector that is missing or invalid. The evaluation reports the latter.
-func selects(selector *metav1.LabelSelector, set labels.Set) bool {
-	parsed, err := metav1.LabelSelectorAsSelector(selector)
-	return selector == nil || err != nil || parsed.Matches(set)
-}
-
 // onlyByName returns the part of a namespace selector that the name decides, and whether there is more.
 func onlyByName(selector *metav1.LabelSelector) (byName *metav1.LabelSelector, readsLabels bool) {
 	if selector == nil {
@@ -251,4 +234,26 @@ func onlyByName(selector *metav1.LabelSelector) (byName *metav1.LabelSelector, r
 		byName.MatchLabels = map[string]string{corev1.LabelMetadataName: name}
 	}
 	return byName, len(byName.MatchLabels)+len(byName.MatchExpressions) < len(selector.MatchLabels)+len(selector.MatchExpressions)
+}
+
+// warnOfOwnRule gives the warnings of kubectl apply.
+func (c *checker) warnOfOwnRule(own *ownRule) {
+	rules, _ := ruleChecker() // Reading the rule has reported the error.
+	for _, p := range append(rules.Warnings(own.object), cel.ExpiredExceptions(own.object, c.Now)...) {
+		c.warn(own.place(c.fsys, p), p.Field+": "+p.Message)
+	}
+}
+
+// anyUser has what all users have in common, so that only an exception for everybody covers it.
+var anyUser = authenticationv1.UserInfo{Groups: []string{user.AllAuthenticated}}
+
+// exceptionForSomeUser returns an exception that would cover a request if one of its users made it, or nil.
+func exceptionForSomeUser(rule *cel.Rule, r cel.Request) *v1alpha1.RuleException {
+	for _, e := range rule.Own.Exceptions {
+		r.User = authenticationv1.UserInfo{Username: append(slices.Clone(e.Users), "")[0], Groups: e.Groups}
+		if found := rule.ExceptionFor(&r); found != nil {
+			return found
+		}
+	}
+	return nil
 }

@@ -102,7 +102,7 @@ func (c *checker) reportLiveRules(s *subject) {
 
 func (c *checker) reportSkips() {
 	rules := map[string]bool{}
-	for _, n := range slices.SortedFunc(maps.Keys(c.skipped), func(a, b need) int { return compareText(a.what, b.what) }) {
+	for _, n := range slices.SortedFunc(maps.Keys(c.skipped), func(a, b need) int { return strings.Compare(a.what, b.what) }) {
 		if n == needsLive {
 			c.report.Notes = append(c.report.Notes, c.liveNotes...)
 		} else {

@@ -88,3 +88,10 @@ func describeVerdict(got cel.Verdict) string {
 func describeFinding(f cel.Finding) string {
 	return fmt.Sprintf("%s by %s: %s", f.Outcome, f.Rule, f.Message)
 }
+
+func compareWarnings(want, got []string) []string {
+	if want == nil || slices.Equal(want, got) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the warnings differ\nwant: %q\ngot:  %q", want, got)}
+}

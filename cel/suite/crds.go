@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -38,7 +39,7 @@ func ReadCRDs(fsys fs.FS, dir string, globs []string) ([]*apiextensionsv1.Custom
 	if len(crds) == 0 {
 		return nil, fmt.Errorf("%w %v from %s", ErrNoCRDs, globs, dir)
 	}
-	slices.SortFunc(crds, func(a, b *apiextensionsv1.CustomResourceDefinition) int { return compareText(a.Name, b.Name) })
+	slices.SortFunc(crds, func(a, b *apiextensionsv1.CustomResourceDefinition) int { return strings.Compare(a.Name, b.Name) })
 	return crds, nil
 }
 

@@ -7,10 +7,6 @@ import (
 	"strings"
 )
 
-// MaxEquivalent is the share of all mutants, in percent, that may be declared
-// equivalent.
-const MaxEquivalent = 2.0
-
 // checkEquivalents finds entries of policy.yaml that no run can use.
 func (r *runner) checkEquivalents() {
 	seen := map[Equivalent]bool{}
@@ -54,10 +50,4 @@ func (r *runner) applyProofs(m *RuleMutation) {
 			m.Mutants[at].State, m.Mutants[at].Proof = Proved, e.Proof
 		}
 	}
-}
-
-// TooManyEquivalents reports whether more mutants are declared equivalent than
-// MaxEquivalent allows. A part of a folder says nothing of that share.
-func (s *MutationSummary) TooManyEquivalents() bool {
-	return s != nil && percent(s.Equivalent, s.Mutants) > MaxEquivalent && s.Equivalent > 0
 }

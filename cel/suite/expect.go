@@ -109,11 +109,6 @@ func joined(path []string) string {
 	return out
 }
 
-func text(value any) string {
-	s, _ := value.(string)
-	return s
-}
-
 // texts gives nil for what is no list, and an empty list for an empty one.
 func texts(value any) []string {
 	list, ok := value.([]any)

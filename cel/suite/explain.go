@@ -2,7 +2,6 @@ package suite
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/cel"
@@ -21,34 +20,6 @@ type LayerVerdict struct {
 	Verdict cel.Verdict `json:"verdict"`
 	// Note says why the layer does not get the request, which exception admits it, and what was assumed about the cluster.
 	Note string `json:"note,omitempty"`
-}
-
-// Errors of Explain.
-var (
-	ErrNoRule = errors.New("no such rule")
-	ErrNoCase = errors.New("no such case")
-)
-
-// Case finds a case by its name.
-func (f *File) Case(name string) (*Case, error) {
-	for _, c := range f.Cases {
-		if c.Name == name {
-			return c, nil
-		}
-	}
-	return nil, fmt.Errorf("%w: %q in %s", ErrNoCase, name, f.Path)
-}
-
-// ObjectsCase makes a case of two objects, as from files; file is named in
-// errors. Without a new object it is a deletion, without an old one a creation.
-func ObjectsCase(file string, before, after map[string]any) *Case {
-	c := &Case{Name: file, At: Position{File: file}, Old: before, New: after, User: DefaultUser, source: source{file: file}}
-	c.isOnlyObjects = true
-	if after == nil {
-		c.Operation = cel.Delete
-	}
-	c.Operation = operationOf(c)
-	return c
 }
 
 // Explain tells how a rule judges a case's request.

@@ -107,3 +107,20 @@ func whyNotSelected(ctx context.Context, match *cel.Match, t *trial) (string, er
 	}
 	return "", nil
 }
+
+// hasLabels reports whether an object has the labels of a folder's match.
+func hasLabels(object map[string]any, wanted map[string]string) bool {
+	labels := (&unstructured.Unstructured{Object: object}).GetLabels()
+	for key, want := range wanted {
+		if value, ok := labels[key]; !ok || want != "*" && value != want {
+			return false
+		}
+	}
+	return true
+}
+
+// selects is true for a selector that is missing or invalid. The evaluation reports the latter.
+func selects(selector *metav1.LabelSelector, set labels.Set) bool {
+	parsed, err := metav1.LabelSelectorAsSelector(selector)
+	return selector == nil || err != nil || parsed.Matches(set)
+}

@@ -27,7 +27,7 @@ func faultsIn(errs field.ErrorList) (faults []fault) {
 	for _, e := range errs {
 		faults = append(faults, fault{splitPath(e.Field), strings.TrimPrefix(e.Error(), "<nil>: "), e.Type})
 	}
-	slices.SortFunc(faults, func(a, b fault) int { return compareText(a.problem, b.problem) })
+	slices.SortFunc(faults, func(a, b fault) int { return strings.Compare(a.problem, b.problem) })
 	return slices.CompactFunc(faults, func(a, b fault) bool { return a.problem == b.problem })
 }
 

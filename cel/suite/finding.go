@@ -69,11 +69,3 @@ func (c CaseResult) complaints() []string {
 	}
 	return out
 }
-
-// String prints FILE:LINE:COLUMN, as far as it is known.
-func (p Position) String() string {
-	if p.Line == 0 {
-		return p.File
-	}
-	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
-}

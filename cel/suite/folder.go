@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/generate"
+	"github.com/quorate/quorate/cel/resources"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -55,7 +55,7 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 	if f.library, err = readLibrary(fsys, dir, f.Policy, f.source); err != nil {
 		return nil, err
 	}
-	if f.own, err = f.library.ownRules(fsys); err != nil {
+	if f.own, err = ownRules(f.library, fsys); err != nil {
 		return nil, err
 	}
 	f.Catalogue, err = cel.Load(fsys, dir)
@@ -172,21 +172,6 @@ func (f *Folder) checkResources(rule *cel.Rule) error {
 	return errors.Join(problems...)
 }
 
-// flatten lists the errors that were joined.
-func flatten(err error) []error {
-	many, ok := err.(interface{ Unwrap() []error })
-	if !ok {
-		return []error{err}
-	}
-	var out []error
-	for _, e := range many.Unwrap() {
-		out = append(out, flatten(e)...)
-	}
-	return out
-}
-
-func compareText(a, b string) int { return cmp.Compare(a, b) }
-
 // caseFileOf is the file of a rule's cases, which need not be there.
 func caseFileOf(fsys fs.FS, ruleFile string) string {
 	file, _ := yamlfile.Find(fsys, yamlfile.Stem(ruleFile)+yamlfile.CasesSuffix, yamlfile.Cases)
@@ -201,3 +186,48 @@ func PassedOver(fsys fs.FS, dir string) []string {
 		return strings.HasPrefix(path.Base(file), ".") || path.Ext(file) == ".md" || path.Ext(file) == ".go"
 	})
 }
+
+// readLibrary reads the manifests in a folder, and those that its settings name.
+func readLibrary(fsys fs.FS, dir string, policy Policy, settings source) (*library, error) {
+	listed, err := yamlfile.List(fsys, dir)
+	if err != nil {
+		return nil, fmt.Errorf("find manifests: %w", err)
+	}
+	files := listed[yamlfile.Manifest]
+	for i, glob := range policy.Manifests {
+		found, err := globFiles(fsys, dir, glob)
+		if err != nil || len(found) == 0 {
+			return nil, settings.errorf(settings.at("manifests", fmt.Sprint(i)), "manifests: no file matches %q", glob)
+		}
+		files = append(files, found...)
+	}
+	l := &library{}
+	slices.Sort(files)
+	for _, file := range slices.Compact(files) {
+		found, err := readManifests(fsys, file)
+		if err != nil {
+			return nil, err
+		}
+		l.manifests = append(l.manifests, found...)
+	}
+	return l, nil
+}
+
+// needsCRDs reports whether a rule judges or reads a custom resource.
+func needsCRDs(c *cel.Catalogue) bool {
+	builtIns := resources.BuiltIns()
+	for _, r := range c.Rules {
+		resources := []string{r.AppliesTo()[0]}
+		for _, read := range r.Live {
+			resources = append(resources, read.Resource)
+		}
+		for _, resource := range resources {
+			if _, ok := builtIns[resource]; !ok {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (f *Folder) hasRuleFiles() bool { return f.Catalogue != nil && len(f.Catalogue.Rules) > 0 }

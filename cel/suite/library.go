@@ -31,32 +31,6 @@ type library struct {
 	served    []servedKind
 }
 
-// readLibrary reads the manifests in a folder, and those that its settings name.
-func readLibrary(fsys fs.FS, dir string, policy Policy, settings source) (*library, error) {
-	listed, err := yamlfile.List(fsys, dir)
-	if err != nil {
-		return nil, fmt.Errorf("find manifests: %w", err)
-	}
-	files := listed[yamlfile.Manifest]
-	for i, glob := range policy.Manifests {
-		found, err := globFiles(fsys, dir, glob)
-		if err != nil || len(found) == 0 {
-			return nil, settings.errorf(settings.at("manifests", fmt.Sprint(i)), "manifests: no file matches %q", glob)
-		}
-		files = append(files, found...)
-	}
-	l := &library{}
-	slices.Sort(files)
-	for _, file := range slices.Compact(files) {
-		found, err := readManifests(fsys, file)
-		if err != nil {
-			return nil, err
-		}
-		l.manifests = append(l.manifests, found...)
-	}
-	return l, nil
-}
-
 // addCRDs adds the CRDs that the globs match. The other kinds in those files are ignored.
 func (l *library) addCRDs(fsys fs.FS, dir string, globs []string) error {
 	for _, glob := range globs {

@@ -58,8 +58,8 @@ func (b *bench) liveValue(c *Case, name string, read cel.LiveRead, objectName st
 	if object == nil {
 		return nil, nil
 	}
-	object = k.stored(c, object, liveName(objectName, 0))
-	return object, errors.Join(k.liveFaults(c, object, "live", name)...)
+	object = storedObject(k, c, object, liveName(objectName, 0))
+	return object, errors.Join(liveFaults(k, c, object, "live", name)...)
 }
 
 func (b *bench) liveList(c *Case, k *kind, name string) (any, error) {
@@ -75,25 +75,32 @@ func (b *bench) liveList(c *Case, k *kind, name string) (any, error) {
 			problems = append(problems, c.source.errorf(c.source.at("live", name, fmt.Sprint(i)), "live.%s[%d]: must be an object", name, i))
 			continue
 		}
-		object = k.stored(c, object, liveName("", i))
+		object = storedObject(k, c, object, liveName("", i))
 		list = append(list, object)
-		problems = append(problems, k.liveFaults(c, object, "live", name, fmt.Sprint(i))...)
+		problems = append(problems, liveFaults(k, c, object, "live", name, fmt.Sprint(i))...)
 	}
 	return list, errors.Join(problems...)
 }
 
-// stored completes an object that the cluster of a case has.
-func (k *kind) stored(c *Case, object map[string]any, name string) map[string]any {
+// storedObject completes an object that the cluster of a case has.
+func storedObject(k *kind, c *Case, object map[string]any, name string) map[string]any {
 	if object = k.complete(object, name, c.Raw); !c.Raw {
 		k.setServerMetadata(&cel.Request{OldObject: object, Now: cmp.Or(c.Now, DefaultNow)})
 	}
 	return object
 }
 
-func (k *kind) liveFaults(c *Case, object map[string]any, at ...string) []error {
+func liveFaults(k *kind, c *Case, object map[string]any, at ...string) []error {
 	var problems []error
 	for _, f := range k.check(object, nil, c.Raw) {
 		problems = append(problems, c.source.errorf(c.source.at(append(slices.Clone(at), f.path...)...), "%s: %s", joined(at), f.problem))
 	}
 	return problems
+}
+
+func liveName(name string, i int) string {
+	if name != "" {
+		return name
+	}
+	return fmt.Sprintf("%s-%d", sampleName, i)
 }

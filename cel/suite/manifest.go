@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -153,4 +154,21 @@ func writable(n *yaml.Node) *yaml.Node {
 		out.Content = append(out.Content, writable(child))
 	}
 	return &out
+}
+
+// describe adds its line to each fault that is not at the case's position.
+func (m manifest) describe(faults []fault, reported Position) (texts []string) {
+	for _, f := range faults {
+		if at := m.source().at(f.path...); at.Line != reported.Line {
+			f.problem += fmt.Sprintf(" (line %d)", at.Line)
+		}
+		if !slices.Contains(texts, f.problem) {
+			texts = append(texts, f.problem)
+		}
+	}
+	return texts
+}
+
+func (m manifest) isKustomization() bool {
+	return m.group() == "kustomize.config.k8s.io" || yamlfile.IsKustomization(m.file) && m.apiVersion() == ""
 }

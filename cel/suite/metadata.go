@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -93,4 +94,22 @@ func (k *kind) generational(u *unstructured.Unstructured) map[string]any {
 		parts["metadata"] = u.GetAnnotations()
 	}
 	return parts
+}
+
+func (k *kind) scaled(before, after map[string]any) map[string]any {
+	kept := runtime.DeepCopyJSON(before)
+	replicas, found, err := unstructured.NestedFieldNoCopy(after, k.replicasPath...)
+	if err == nil && found {
+		_ = unstructured.SetNestedField(kept, replicas, k.replicasPath...)
+	}
+	return kept
+}
+
+func identity(after, before map[string]any) (namespace, name string) {
+	object := after
+	if object == nil {
+		object = before
+	}
+	u := unstructured.Unstructured{Object: object}
+	return u.GetNamespace(), u.GetName()
 }

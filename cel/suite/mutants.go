@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/google/cel-go/common/ast"
@@ -97,4 +98,21 @@ func (m *mutator) comparison(n *node) {
 	for _, other := range otherComparisons[n.call()] {
 		m.swap("compare", n, sign, other)
 	}
+}
+
+// excerptMargin is how much an excerpt shows on each side of a change, in runes.
+const excerptMargin = 30
+
+// excerpt shows a change as [before -> after] within its surroundings.
+func (t *tree) excerpt(c change) string {
+	from, to := max(c.start-excerptMargin, 0), min(c.end+excerptMargin, len(t.source))
+	text := fmt.Sprintf("%s[%s -> %s]%s", string(t.source[from:c.start]),
+		string(t.source[c.start:c.end]), c.text, string(t.source[c.end:to]))
+	if from > 0 {
+		text = "…" + text
+	}
+	if to < len(t.source) {
+		text += "…"
+	}
+	return condense(text)
 }

@@ -11,42 +11,6 @@ import (
 	"github.com/quorate/quorate/internal/base/format"
 )
 
-// MutantState is what became of a mutant.
-type MutantState string
-
-// The states of a mutant.
-const (
-	// Killed: at least one case noticed.
-	Killed MutantState = "killed"
-	// Survived: every case got the verdict that the rule itself gives.
-	Survived MutantState = "survived"
-	// Proved: it survived, and policy.yaml proves that it changes nothing.
-	Proved MutantState = "equivalent"
-	// Invalid: it does not compile.
-	Invalid MutantState = "invalid"
-)
-
-// RuleMutation lists what became of a rule's mutants.
-type RuleMutation struct {
-	Rule    string   `json:"rule"`
-	File    string   `json:"file"`
-	Mutants []Mutant `json:"mutants"`
-}
-
-// Mutant is a rule with one change.
-type Mutant struct {
-	// ID is stable as long as the part that it names stays as it is.
-	ID         string      `json:"id"`
-	State      MutantState `json:"state"`
-	At         Position    `json:"at"`
-	Expression string      `json:"expression"`
-	// Change shows what became of what, with some of the text around it.
-	Change string `json:"change"`
-	// KilledBy is the first case that noticed.
-	KilledBy string `json:"killedBy,omitempty"`
-	Proof    string `json:"proof,omitempty"`
-}
-
 // workers is how many mutants are judged at a time.
 const workers = 2
 
@@ -129,20 +93,3 @@ func mutantsOf(t *tree, place *placer) []Mutant {
 
 // maxSource is how much of a part's text an ID carries, in runes.
 const maxSource = 72
-
-// excerptMargin is how much an excerpt shows on each side of a change, in runes.
-const excerptMargin = 30
-
-// excerpt shows a change as [before -> after] within its surroundings.
-func (t *tree) excerpt(c change) string {
-	from, to := max(c.start-excerptMargin, 0), min(c.end+excerptMargin, len(t.source))
-	text := fmt.Sprintf("%s[%s -> %s]%s", string(t.source[from:c.start]),
-		string(t.source[c.start:c.end]), c.text, string(t.source[c.end:to]))
-	if from > 0 {
-		text = "…" + text
-	}
-	if to < len(t.source) {
-		text += "…"
-	}
-	return condense(text)
-}

@@ -218,3 +218,16 @@ func (w *watcher) observe(id, value ref.Val) ref.Val {
 	}
 	return value
 }
+
+func (w *watcher) coverage() RuleCoverage {
+	c := RuleCoverage{Rule: w.id, File: w.place.file, Conditions: []Condition{}}
+	for i, leaf := range w.leaves {
+		line, column := w.tree.position(leaf.start)
+		c.Conditions = append(c.Conditions, Condition{
+			Source: w.tree.text(leaf), At: w.place.position(line, column),
+			True: w.seen[i].True, False: w.seen[i].False,
+		})
+	}
+	c.Percent = percent(c.reached(), 2*len(c.Conditions))
+	return c
+}

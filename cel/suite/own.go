@@ -2,11 +2,9 @@ package suite
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -14,9 +12,6 @@ import (
 	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/internal/admission/builtin"
 )
-
-// DefaultNow is the variable now in a case that does not set it.
-var DefaultNow = time.Date(2030, time.January, 1, 12, 0, 0, 0, time.UTC)
 
 // quorateController is the controller's user name in a default installation.
 const quorateController = "system:serviceaccount:quorate-system:quorate-controller"
@@ -31,20 +26,20 @@ type ownRule struct {
 }
 
 // ownRules reads the library's AdmissionRules, and checks them as a cluster does when they are applied, but for unknownZones.
-func (l *library) ownRules(fsys fs.FS) ([]*ownRule, error) {
+func ownRules(l *library, fsys fs.FS) ([]*ownRule, error) {
 	var all []*ownRule
 	var problems []error
 	for _, m := range l.all(ownRuleKind) {
 		if first, _ := l.find(ownRuleKind, m.name()); first != m {
 			problems = append(problems, m.errorf([]string{"metadata", "name"}, "AdmissionRule %s is also defined in %s", m.name(), first.file))
 		}
-		own, err := l.readOwnRule(fsys, m)
+		own, err := readOwnRule(l, fsys, m)
 		all, problems = append(all, own), append(problems, err)
 	}
 	return all, errors.Join(problems...)
 }
 
-func (l *library) readOwnRule(fsys fs.FS, m manifest) (*ownRule, error) {
+func readOwnRule(l *library, fsys fs.FS, m manifest) (*ownRule, error) {
 	if want := v1alpha1.GroupVersion.String(); m.apiVersion() != want {
 		return nil, m.errorf([]string{"apiVersion"}, "apiVersion: must be %s", want)
 	}
@@ -107,7 +102,7 @@ func ReadOwnRules(fsys fs.FS, dir string) ([]*cel.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := l.ownRules(fsys)
+	own, err := ownRules(l, fsys)
 	if err != nil {
 		return nil, err
 	}
@@ -135,43 +130,4 @@ func OwnRuleFolder(rule *cel.Rule) (*Folder, error) {
 	}
 	f.kinds, err = kindsOf(v1alpha1.Group, f.CRDs)
 	return f, err
-}
-
-// factsForm is a case's facts as they are written.
-type factsForm struct {
-	Voters             int64    `json:"voters"`
-	HealthyVoters      int64    `json:"healthyVoters"`
-	Operations         []string `json:"operations"`
-	LastVerifiedBackup any      `json:"lastVerifiedBackup"`
-}
-
-// readCluster reads the fields of a case that describe the cluster.
-func (c *Case) readCluster(merged map[string]any) error {
-	facts, _ := merged["facts"].(map[string]any)
-	c.Facts.Voters, _ = facts["voters"].(int64)
-	c.Facts.HealthyVoters, _ = facts["healthyVoters"].(int64)
-	c.Facts.Operations = texts(facts["operations"])
-	c.NamespaceLabels = map[string]string{}
-	labels, _ := merged["namespaceLabels"].(map[string]any)
-	for key, value := range labels {
-		c.NamespaceLabels[key] = fmt.Sprint(value)
-	}
-	if params, ok := merged["params"].([]any); ok {
-		c.Params = []map[string]any{}
-		for _, param := range params {
-			object, _ := param.(map[string]any)
-			c.Params = append(c.Params, object)
-		}
-	}
-	return errors.Join(c.readTime(&c.Now, merged["now"], "now"), c.readTime(&c.Facts.LastVerifiedBackup, facts["lastVerifiedBackup"], "facts", "lastVerifiedBackup"))
-}
-
-func (c *Case) readTime(into *time.Time, value any, path ...string) (err error) {
-	if value == nil {
-		return nil
-	}
-	if *into, err = time.Parse(time.RFC3339, text(value)); err != nil {
-		return c.source.errorf(c.source.at(path...), "%s: must be a time such as 2030-01-01T12:00:00Z", joined(path))
-	}
-	return nil
 }

@@ -49,7 +49,7 @@ func Find(fsys fs.FS, paths []string) ([]Target, error) {
 		slices.Sort(t.Files)
 		targets = append(targets, Target{t.Dir, slices.Compact(t.Files)})
 	}
-	slices.SortFunc(targets, func(a, b Target) int { return compareText(a.Dir, b.Dir) })
+	slices.SortFunc(targets, func(a, b Target) int { return strings.Compare(a.Dir, b.Dir) })
 	return targets, nil
 }
 

@@ -169,7 +169,7 @@ func observedIn(layer cel.Layer) func(*trial, cel.Verdict) string {
 
 // newTrial completes the request of a case for a kind.
 func (f *Folder) newTrial(k *kind, c *Case) (*trial, error) {
-	request, err := k.request(c, k.resource.Resource)
+	request, err := newRequest(k, c, k.resource.Resource)
 	if c.Controller && err == nil {
 		request.User, err = f.controller(c)
 	}

@@ -92,7 +92,7 @@ func (p *plainPolicy) prepare(written *Case) (*trial, error) {
 		return nil, err
 	}
 	r := t.request
-	r.Object, r.OldObject = k.inCase(r.Object, written.Raw), k.inCase(r.OldObject, written.Raw)
+	r.Object, r.OldObject = decodedInCase(k, r.Object, written.Raw), decodedInCase(k, r.OldObject, written.Raw)
 	// The options of a connection and the object of another subresource, such as an Eviction, are never stored.
 	if !written.Raw && c.Operation != connect && slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
 		k.setServerMetadata(r)
@@ -190,7 +190,7 @@ func (p *plainPolicy) withParams(c *Case) (objects []map[string]any, err error) 
 				u.SetLabels(ref.Selector.MatchLabels)
 			}
 		}
-		objects = append(objects, withNamespaceOf(param, k.inCase(u.Object, c.Raw)))
+		objects = append(objects, withNamespaceOf(param, decodedInCase(k, u.Object, c.Raw)))
 	}
 	return objects, err
 }

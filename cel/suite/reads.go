@@ -7,6 +7,7 @@ import (
 	"github.com/google/cel-go/common/operators"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // reads is what expressions read from their variables. Strings and comments are no part of it.
@@ -20,11 +21,11 @@ type reads struct {
 func readsOf(expressions ...string) reads {
 	r := reads{map[string]int{}, map[string]int{}, map[string][]string{}}
 	for _, text := range expressions {
-		parsed, issues := policyEnv().StoredExpressionsEnv().Parse(text)
-		if issues.Err() != nil {
+		parsed, err := expr.Parse(text)
+		if err != nil {
 			continue // Compiling it reports the error.
 		}
-		ast.PostOrderVisit(parsed.NativeRep().Expr(), ast.NewExprVisitor(r.visit))
+		ast.PostOrderVisit(parsed.Expr(), ast.NewExprVisitor(r.visit))
 	}
 	return r
 }

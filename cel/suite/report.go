@@ -77,7 +77,7 @@ type Problem struct {
 	At      Position `json:"at"`
 	Message string   `json:"message"`
 	// brief replaces a long message in the outputs for people, unless they are verbose.
-	brief string
+	brief string `json:"-"`
 }
 
 func (p Problem) text(style Style) string {
@@ -174,4 +174,17 @@ func percent(part, whole int) float64 {
 		return 100
 	}
 	return float64(part) * 100 / float64(whole)
+}
+
+// schemaLayer stands in a report for the API server's validation, which precedes all rules.
+const schemaLayer cel.Layer = "schema"
+
+// MaxEquivalent is the share of all mutants, in percent, that may be declared
+// equivalent.
+const MaxEquivalent = 2.0
+
+// TooManyEquivalents reports whether more mutants are declared equivalent than
+// MaxEquivalent allows. A part of a folder says nothing of that share.
+func (s *MutationSummary) TooManyEquivalents() bool {
+	return s != nil && percent(s.Equivalent, s.Mutants) > MaxEquivalent && s.Equivalent > 0
 }

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -22,19 +20,19 @@ import (
 // sampleName is the name of objects that have none.
 const sampleName = "sample"
 
-// request turns a case into the request that an API server would have judged.
+// newRequest turns a case into the request that an API server would have judged.
 // Problems carry their place in the case file.
-func (k *kind) request(c *Case, resource string) (*cel.Request, error) {
+func newRequest(k *kind, c *Case, resource string) (*cel.Request, error) {
 	before := k.complete(c.Old, sampleName, c.Raw)
-	after := k.after(c, before)
+	after := objectAfter(k, c, before)
 	if c.Operation == cel.Create {
 		before = nil
 	}
-	problems := []error{k.checkObjects(c, before, after)}
+	problems := []error{checkObjects(k, c, before, after)}
 	if !c.Raw {
-		problems = append(problems, k.settle(c, before, &after))
+		problems = append(problems, settle(k, c, before, &after))
 	}
-	after, before = k.inCase(after, c.Raw), k.inCase(before, c.Raw)
+	after, before = decodedInCase(k, after, c.Raw), decodedInCase(k, before, c.Raw)
 	r := &cel.Request{
 		Operation: c.Operation, Resource: resource, Subresource: c.Subresource,
 		User: c.User, DryRun: c.DryRun, Options: c.Options, Object: after, OldObject: before,
@@ -48,7 +46,7 @@ func (k *kind) request(c *Case, resource string) (*cel.Request, error) {
 	return r, errors.Join(problems...)
 }
 
-func (k *kind) after(c *Case, before map[string]any) map[string]any {
+func objectAfter(k *kind, c *Case, before map[string]any) map[string]any {
 	if c.Operation == cel.Delete {
 		return nil
 	}
@@ -59,8 +57,8 @@ func (k *kind) after(c *Case, before map[string]any) map[string]any {
 	return k.complete(mergePatch(base, c.Patch), sampleName, c.Raw)
 }
 
-// inCase returns a case's object of a built-in kind as the API server decodes it.
-func (k *kind) inCase(object map[string]any, raw bool) map[string]any {
+// decodedInCase returns a case's object of a built-in kind as the API server decodes it.
+func decodedInCase(k *kind, object map[string]any, raw bool) map[string]any {
 	if raw || k.builtIn == nil {
 		return object
 	}
@@ -71,7 +69,7 @@ func (k *kind) inCase(object map[string]any, raw bool) map[string]any {
 
 // checkObjects refuses what would keep a request from reaching the rules. A stored object can have
 // values that the schema has come to refuse, and an update may keep them.
-func (k *kind) checkObjects(c *Case, before, after map[string]any) error {
+func checkObjects(k *kind, c *Case, before, after map[string]any) error {
 	var inOld, inNew []fault
 	if before != nil {
 		inOld = only(k.check(before, nil, c.Raw), unknownField, field.ErrorTypeTypeInvalid)
@@ -93,33 +91,12 @@ func (c *Case) faultsOf(object string, faults []fault) error {
 	return errors.Join(problems...)
 }
 
-// inObject finds a field of the object before (old) or after (new, patch, old).
-func (s source) inObject(path []string, field string) Position {
-	roots := []string{"old"}
-	if field != "old" {
-		roots = []string{"patch", "new", "old"}
-	}
-	for _, root := range roots {
-		whole, file := append([]string{root}, path...), s.objects[root]
-		if _, depth := descend(s.own, whole); depth == len(whole) {
-			return s.at(whole...)
-		}
-		if _, depth := descend(file.node, path); file.node != nil && depth == len(path) {
-			return file.source().at(path...)
-		}
-		if _, depth := descend(s.defaulted, whole); depth == len(whole) {
-			return s.at(whole...)
-		}
-	}
-	return s.at(append([]string{roots[0]}, path...)...)
-}
-
 // settle makes of the object after what the API server would make of it.
-func (k *kind) settle(c *Case, before map[string]any, after *map[string]any) (err error) {
+func settle(k *kind, c *Case, before map[string]any, after *map[string]any) (err error) {
 	switch {
 	case *after == nil:
 	case before != nil:
-		*after, err = k.keep(c, before, *after)
+		*after, err = keep(k, c, before, *after)
 	case k.hasStatus:
 		err = c.refuseField("status", "the API server drops status on CREATE; set raw: true to test it anyway")
 		delete(*after, "status")
@@ -129,15 +106,15 @@ func (k *kind) settle(c *Case, before map[string]any, after *map[string]any) (er
 
 // keep undoes what the API server would not let the request change, and refuses
 // a case that asks for such a change.
-func (k *kind) keep(c *Case, before, after map[string]any) (map[string]any, error) {
+func keep(k *kind, c *Case, before, after map[string]any) (map[string]any, error) {
 	switch c.Subresource {
 	case cel.Status:
-		return k.keepAllBut(c, before, after, "status", "a status update cannot change other fields; set raw: true to test it anyway")
+		return keepAllBut(k, c, before, after, "status", "a status update cannot change other fields; set raw: true to test it anyway")
 	case cel.Scale:
 		if len(k.replicasPath) == 0 {
 			return after, c.source.errorf(c.source.at("subresource"), "subresource: %s has no scale subresource", k.name)
 		}
-		return k.keepAllBut(c, before, after, k.replicasPath[0], "a scale request can change only the replicas; set raw: true to test it anyway")
+		return keepAllBut(k, c, before, after, k.replicasPath[0], "a scale request can change only the replicas; set raw: true to test it anyway")
 	}
 	if !k.hasStatus || reflect.DeepEqual(before["status"], after["status"]) {
 		return after, nil
@@ -150,7 +127,7 @@ func (k *kind) keep(c *Case, before, after map[string]any) (map[string]any, erro
 	return after, err
 }
 
-func (k *kind) keepAllBut(c *Case, before, after map[string]any, field, why string) (map[string]any, error) {
+func keepAllBut(k *kind, c *Case, before, after map[string]any, field, why string) (map[string]any, error) {
 	var problems []error
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		if name != field && !reflect.DeepEqual(before[name], after[name]) {
@@ -171,15 +148,6 @@ func (k *kind) keepAllBut(c *Case, before, after map[string]any, field, why stri
 	return kept, errors.Join(problems...)
 }
 
-func (k *kind) scaled(before, after map[string]any) map[string]any {
-	kept := runtime.DeepCopyJSON(before)
-	replicas, found, err := unstructured.NestedFieldNoCopy(after, k.replicasPath...)
-	if err == nil && found {
-		_ = unstructured.SetNestedField(kept, replicas, k.replicasPath...)
-	}
-	return kept
-}
-
 // refuseField is nil unless the case spells the field out for the object after.
 func (c *Case) refuseField(field, why string) error {
 	for _, root := range []string{"patch", "new"} {
@@ -190,22 +158,6 @@ func (c *Case) refuseField(field, why string) error {
 		}
 	}
 	return nil
-}
-
-func identity(after, before map[string]any) (namespace, name string) {
-	object := after
-	if object == nil {
-		object = before
-	}
-	u := unstructured.Unstructured{Object: object}
-	return u.GetNamespace(), u.GetName()
-}
-
-func liveName(name string, i int) string {
-	if name != "" {
-		return name
-	}
-	return fmt.Sprintf("%s-%d", sampleName, i)
 }
 
 // granted is an authorizer that allows what a case lists and denies the rest.

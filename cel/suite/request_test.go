@@ -84,7 +84,7 @@ func TestRequestsAreThoseOfAnAPIServer(t *testing.T) {
 	k := sampleFolder(t).kinds["widgets"]
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r, err := k.request(one(t, test.body), "widgets")
+			r, err := newRequest(k, one(t, test.body), "widgets")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -107,7 +107,7 @@ func TestRequestsAreThoseOfAnAPIServer(t *testing.T) {
 
 func TestNameIsGenerated(t *testing.T) {
 	k := sampleFolder(t).kinds["widgets"]
-	r, err := k.request(one(t, "  new: {metadata: {generateName: w-}, spec: {}}\n"), "widgets")
+	r, err := newRequest(k, one(t, "  new: {metadata: {generateName: w-}, spec: {}}\n"), "widgets")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func TestRequestProblems(t *testing.T) {
 	k := sampleFolder(t).kinds["widgets"]
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, err := k.request(one(t, test.body), "widgets")
+			_, err := newRequest(k, one(t, test.body), "widgets")
 			if err == nil || err.Error() != test.want {
 				t.Errorf("got\n%v\nwant\n%s", err, test.want)
 			}

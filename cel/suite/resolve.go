@@ -132,3 +132,14 @@ func guessKind(gvk schema.GroupVersionKind, named []string) *kind {
 func hasAnySuffix(name string, suffixes ...string) bool {
 	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
+
+// anyVersionOf returns a served version of a manifest's kind, or nil.
+func (l *library) anyVersionOf(m manifest) *kind {
+	for _, served := range l.servedKinds() {
+		if served.Kind == m.kind() && served.Group == m.group() {
+			k, _ := l.kindOf(served.GroupVersion(), served.Kind) // The new manifest reports the error.
+			return k
+		}
+	}
+	return nil
+}

@@ -33,7 +33,7 @@ func Run(ctx context.Context, fsys fs.FS, targets []Target, o Options) (*Report,
 	}
 	report := &Report{Cases: []CaseResult{}}
 	for _, target := range targets {
-		r := runner{fsys: fsys, target: target, options: o, report: report}
+		r := runner{reporter: reporter{fsys: fsys, report: report}, target: target, options: o}
 		if err := r.run(ctx); err != nil {
 			return nil, fmt.Errorf("test %s: %w", target.Dir, err)
 		}
@@ -47,10 +47,9 @@ func Run(ctx context.Context, fsys fs.FS, targets []Target, o Options) (*Report,
 
 // runner judges one folder.
 type runner struct {
-	fsys    fs.FS
+	reporter
 	target  Target
 	options Options
-	report  *Report
 
 	folder *Folder
 	bench  *bench
@@ -117,25 +116,6 @@ func (r *runner) runOwnRule(ctx context.Context, own *ownRule) error {
 
 func (r *runner) selected(file string) bool {
 	return r.target.Files == nil || slices.Contains(r.target.Files, file)
-}
-
-func (r *runner) problems(file string, err error) {
-	for _, one := range flatten(err) {
-		at, message := positionOf(one, Position{File: file})
-		if at.Line == 0 {
-			at = locate(r.fsys, at, message)
-		}
-		p := Problem{Kind: KindFile, At: at, Message: message}
-		if !slices.Contains(r.report.Problems, p) { // defaults are in many cases
-			r.report.Problems = append(r.report.Problems, p)
-		}
-	}
-}
-
-func (r *runner) warn(at Position, message string) {
-	if p := (Problem{Kind: KindWarning, At: at, Message: message}); !slices.Contains(r.report.Notes, p) {
-		r.report.Notes = append(r.report.Notes, p)
-	}
 }
 
 func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place placers) error {

@@ -137,3 +137,11 @@ mutation: 97.9%, 46 of 47 mutants killed, 1 survived, 0 equivalent; 0 invalid
 19 passed, 0 failed
 `)
 }
+
+// The order of a report does not depend on scheduling.
+func TestReportsAreReproducible(t *testing.T) {
+	first := printed(t, runSample(t, nil, Options{Coverage: true, Mutate: true}), "json")
+	for range 3 {
+		same(t, printed(t, runSample(t, nil, Options{Coverage: true, Mutate: true}), "json"), first)
+	}
+}

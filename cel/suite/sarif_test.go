@@ -146,11 +146,3 @@ func TestUnknownFormat(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
-
-// The order of a report does not depend on scheduling.
-func TestReportsAreReproducible(t *testing.T) {
-	first := printed(t, runSample(t, nil, Options{Coverage: true, Mutate: true}), "json")
-	for range 3 {
-		same(t, printed(t, runSample(t, nil, Options{Coverage: true, Mutate: true}), "json"), first)
-	}
-}

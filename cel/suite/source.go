@@ -130,3 +130,52 @@ func positionOf(err error, fallback Position) (Position, string) {
 	}
 	return Position{File: source.File, Line: source.Line, Column: source.Column}, source.Problem
 }
+
+// Position is a place in a file; Line and Column count from 1.
+type Position struct {
+	File   string `json:"file"`
+	Line   int    `json:"line"`
+	Column int    `json:"column"`
+}
+
+// String prints FILE:LINE:COLUMN, as far as it is known.
+func (p Position) String() string {
+	if p.Line == 0 {
+		return p.File
+	}
+	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
+}
+
+// inObject finds a field of the object before (old) or after (new, patch, old).
+func (s source) inObject(path []string, field string) Position {
+	roots := []string{"old"}
+	if field != "old" {
+		roots = []string{"patch", "new", "old"}
+	}
+	for _, root := range roots {
+		whole, file := append([]string{root}, path...), s.objects[root]
+		if _, depth := descend(s.own, whole); depth == len(whole) {
+			return s.at(whole...)
+		}
+		if _, depth := descend(file.node, path); file.node != nil && depth == len(path) {
+			return file.source().at(path...)
+		}
+		if _, depth := descend(s.defaulted, whole); depth == len(whole) {
+			return s.at(whole...)
+		}
+	}
+	return s.at(append([]string{roots[0]}, path...)...)
+}
+
+// flatten lists the errors that were joined.
+func flatten(err error) []error {
+	many, ok := err.(interface{ Unwrap() []error })
+	if !ok {
+		return []error{err}
+	}
+	var out []error
+	for _, e := range many.Unwrap() {
+		out = append(out, flatten(e)...)
+	}
+	return out
+}

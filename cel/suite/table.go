@@ -196,7 +196,7 @@ func (t table) overview(r *Report) {
 	}
 	t.line("SUMMARY  %s in %s; %s", format.Count(total, "gap", "gaps"), format.Count(len(gaps), "rule", "rules"), r.Summary.counts())
 	t.measures(r.Summary, "  ")
-	rules := slices.SortedFunc(maps.Keys(gaps), func(a, b string) int { return cmp.Or(gaps[b]-gaps[a], compareText(a, b)) })
+	rules := slices.SortedFunc(maps.Keys(gaps), func(a, b string) int { return cmp.Or(gaps[b]-gaps[a], strings.Compare(a, b)) })
 	for _, rule := range rules[:min(len(rules), worstRules)] {
 		t.line("  %s: %s", format.Count(gaps[rule], "gap", "gaps"), rule)
 	}

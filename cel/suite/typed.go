@@ -150,3 +150,8 @@ func describeValue(value any) string {
 	}
 	return fmt.Sprintf("the number %v", value)
 }
+
+func text(value any) string {
+	s, _ := value.(string)
+	return s
+}

@@ -54,7 +54,7 @@ func crdFaults(written *apiextensionsv1.CustomResourceDefinition) []fault {
 	if len(costs) == 0 {
 		costs = costlyTotal
 	}
-	slices.SortFunc(costs, func(a, b fault) int { return compareText(a.problem, b.problem) })
+	slices.SortFunc(costs, func(a, b fault) int { return strings.Compare(a.problem, b.problem) })
 	return append(faultsIn(invalid), costs...)
 }
 

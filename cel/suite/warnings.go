@@ -15,14 +15,6 @@ func (o *ownRule) place(fsys fs.FS, p cel.RuleProblem) Position {
 	return newPlacerAt(fsys, o.file, o.field(splitPath(p.Field)...)).position(p.Line, p.Column)
 }
 
-// warnOfOwnRule gives the warnings of kubectl apply.
-func (c *checker) warnOfOwnRule(own *ownRule) {
-	rules, _ := ruleChecker() // Reading the rule has reported the error.
-	for _, p := range append(rules.Warnings(own.object), cel.ExpiredExceptions(own.object, c.Now)...) {
-		c.warn(own.place(c.fsys, p), p.Field+": "+p.Message)
-	}
-}
-
 // warnOfRule also takes a rule file. Nothing refuses an unknown zone there.
 func (r *runner) warnOfRule(f *Folder, rule *cel.Rule, place placers) {
 	prefix := ""
