@@ -15,6 +15,9 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/apiserver"
 	"github.com/quorate/quorate/cel/generate"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/cel/suite/standin"
 )
 
 // judge is a layer.
@@ -33,9 +36,9 @@ type bench struct {
 
 // trial is a case ready to be judged.
 type trial struct {
-	c       *Case
+	c       *casefile.Case
 	rule    *cel.Rule
-	of      *kind
+	of      *standin.Kind
 	request *cel.Request
 	// input is the request as a policy gets it. It is set only for the case of a plain policy, which has no rule.
 	input apiserver.PolicyInput
@@ -53,7 +56,7 @@ func newBench(f *Folder) (*bench, error) {
 		return nil, err
 	}
 	b.layers[cel.LayerWebhook] = b.engine
-	if b.whole, err = wholeEngine(f, b.engine); err != nil {
+	if b.whole, err = WholeEngine(f, b.engine); err != nil {
 		return nil, err
 	}
 	if uses(f.Catalogue, cel.LayerCRD) {
@@ -73,7 +76,7 @@ func newBench(f *Folder) (*bench, error) {
 	return b, nil
 }
 
-func wholeEngine(f *Folder, engine *cel.Engine) (*cel.Engine, error) {
+func WholeEngine(f *Folder, engine *cel.Engine) (*cel.Engine, error) {
 	c := &cel.Catalogue{Group: f.Catalogue.Group, Rules: slices.Clone(f.Catalogue.Rules)}
 	changed := false
 	for i, r := range c.Rules {
@@ -94,22 +97,22 @@ func uses(c *cel.Catalogue, layer cel.Layer) bool {
 }
 
 // prepare completes a case's request. Problems carry their place.
-func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
+func (b *bench) prepare(rule *cel.Rule, c *casefile.Case) (*trial, error) {
 	resource := cmp.Or(c.Resource, rule.AppliesTo()[0])
 	if !slices.Contains(rule.AppliesTo(), resource) {
-		return nil, c.source.errorf(c.source.at("resource"), "resource: rule %s applies only to %s", rule.ID, strings.Join(rule.AppliesTo(), ", "))
+		return nil, c.Source.Errorf(c.Source.At("resource"), "resource: rule %s applies only to %s", rule.ID, strings.Join(rule.AppliesTo(), ", "))
 	}
 	k, err := b.folder.kind(resource)
 	if err != nil {
 		return nil, err
 	}
-	request, err := newRequest(k, c, resource)
+	request, err := casefile.NewRequest(k, c, resource)
 	problems := []error{err, expectsOnly(rule, c)}
 	if c.Controller {
 		request.User, err = b.folder.controller(c)
 		problems = append(problems, err)
 	}
-	request.Authorizer = granted{grants: c.Allow, group: b.folder.Catalogue.Group, namespace: request.Namespace}
+	request.Authorizer = casefile.Granted{Grants: c.Allow, Group: b.folder.Catalogue.Group, Namespace: request.Namespace}
 	request.Reservations = c.Reservations
 	request.EtcdName, _, _ = unstructured.NestedString(request.OldObject, "metadata", "labels", "app.kubernetes.io/instance")
 	request.Live, err = b.live(c, request)
@@ -117,11 +120,11 @@ func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
 	return &trial{c: c, rule: rule, of: k, request: request}, errors.Join(problems...)
 }
 
-func expectsOnly(rule *cel.Rule, c *Case) error {
+func expectsOnly(rule *cel.Rule, c *casefile.Case) error {
 	var problems []error
-	for _, layer := range layers {
+	for _, layer := range casefile.Layers {
 		if _, ok := c.Expect.Layers[layer]; ok && !rule.In(layer) {
-			problems = append(problems, c.source.errorf(c.source.at("expect", string(layer)),
+			problems = append(problems, c.Source.Errorf(c.Source.At("expect", string(layer)),
 				"expect.%s: rule %s is not enforced in that layer", layer, rule.ID))
 		}
 	}
@@ -130,11 +133,11 @@ func expectsOnly(rule *cel.Rule, c *Case) error {
 
 // controller gives the identity that policy.yaml names, with the groups that a
 // ServiceAccount's token brings.
-func (f *Folder) controller(c *Case) (authenticationv1.UserInfo, error) {
+func (f *Folder) controller(c *casefile.Case) (authenticationv1.UserInfo, error) {
 	name := f.Policy.Controller
 	if name == "" {
-		return authenticationv1.UserInfo{}, c.source.errorf(c.source.at("controller"),
-			"controller: %s does not set the controller's user name", f.source.file)
+		return authenticationv1.UserInfo{}, c.Source.Errorf(c.Source.At("controller"),
+			"controller: %s does not set the controller's user name", f.source.File)
 	}
 	user := authenticationv1.UserInfo{Username: name}
 	if namespace, _, err := serviceaccount.SplitUsername(name); err == nil {
@@ -144,21 +147,21 @@ func (f *Folder) controller(c *Case) (authenticationv1.UserInfo, error) {
 }
 
 // judge asks each layer of the rule, and the watcher whether the rule fired.
-func (b *bench) judge(ctx context.Context, t *trial, w *watcher) (CaseResult, error) {
-	result := CaseResult{Rule: t.rule.ID, Name: t.c.Name, At: t.c.At, Passed: true}
-	for _, layer := range layers {
+func (b *bench) judge(ctx context.Context, t *trial, w *watcher) (results.CaseResult, error) {
+	result := results.CaseResult{Rule: t.rule.ID, Name: t.c.Name, At: t.c.At, Passed: true}
+	for _, layer := range casefile.Layers {
 		if !t.rule.In(layer) {
 			continue
 		}
 		verdict := b.ask(ctx, layer, t)
-		l := LayerResult{Layer: layer, Verdict: verdict.Outcome}
+		l := results.LayerResult{Layer: layer, Verdict: verdict.Outcome}
 		want := t.c.Expect.Of(layer, t.c.Operation, t.c.Subresource)
-		if want.Verdict == Warn && t.rule.Own != nil && t.rule.Own.Action == v1alpha1.RuleWarn {
+		if want.Verdict == casefile.Warn && t.rule.Own != nil && t.rule.Own.Action == v1alpha1.RuleWarn {
 			want.Verdict = cel.Deny // An AdmissionRule is tested as if it denied.
 		}
-		l.Failures = compare(want, verdict)
+		l.Failures = casefile.Compare(want, verdict)
 		if layer == cel.LayerWebhook {
-			l.Failures = append(l.Failures, compareWarnings(t.c.Warnings, verdict.Warnings)...)
+			l.Failures = append(l.Failures, casefile.CompareWarnings(t.c.Warnings, verdict.Warnings)...)
 		}
 		result.Passed = result.Passed && len(l.Failures) == 0
 		result.Layers = append(result.Layers, l)
@@ -187,7 +190,7 @@ func (b *bench) ask(ctx context.Context, layer cel.Layer, t *trial) cel.Verdict 
 	switch {
 	case layer == cel.LayerCRD && t.request.Operation == cel.Delete,
 		layer == cel.LayerVAP && t.request.Subresource == cel.Scale:
-		return cel.Verdict{Outcome: Skip}
+		return cel.Verdict{Outcome: casefile.Skip}
 	case layer == cel.LayerWebhook && t.c.Controller:
 		return cel.VerdictOf(nil)
 	}

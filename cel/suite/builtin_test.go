@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/cel/suite/standin"
 )
 
 const (
@@ -51,7 +54,7 @@ cases:
 )
 
 // runBuiltInFolder runs a folder that has no CRD, after one replacement in its files.
-func runBuiltInFolder(t *testing.T, before, after string) *Report {
+func runBuiltInFolder(t *testing.T, before, after string) *results.Report {
 	t.Helper()
 	files := fstest.MapFS{}
 	for name, text := range map[string]string{"team-kept": keptLabelRule, "team-kept_test": keptLabelCases, "orphans": orphanRule, "orphans_test": orphanCases} {
@@ -71,7 +74,7 @@ func TestRulesOnBuiltInKinds(t *testing.T) {
 	}
 	for _, rule := range report.Mutation {
 		for _, m := range rule.Mutants {
-			if m.State == Survived {
+			if m.State == results.Survived {
 				t.Errorf("%s: no case notices %s", rule.Rule, m.ID)
 			}
 		}
@@ -100,8 +103,8 @@ func TestMistakesWithBuiltInKinds(t *testing.T) {
 
 // Kubernetes 1.33 has this version off by default, and 1.34 has removed it.
 func TestBetaPoliciesAreNotServed(t *testing.T) {
-	if !slices.ContainsFunc(knownBuiltIns(), func(k *kind) bool {
-		return k.apiVersion == "admissionregistration.k8s.io/v1beta1" && k.name == "ValidatingAdmissionPolicy" && !k.served
+	if !slices.ContainsFunc(standin.KnownBuiltIns(), func(k *standin.Kind) bool {
+		return k.APIVersion == "admissionregistration.k8s.io/v1beta1" && k.Name == "ValidatingAdmissionPolicy" && !k.Served
 	}) {
 		t.Error("ValidatingAdmissionPolicy v1beta1 is not known as removed")
 	}

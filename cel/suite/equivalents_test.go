@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 func TestEquivalents(t *testing.T) {
@@ -57,13 +60,13 @@ func TestEquivalents(t *testing.T) {
 
 func TestTooManyEquivalents(t *testing.T) {
 	tests := map[string]struct {
-		summary *MutationSummary
+		summary *results.MutationSummary
 		want    bool
 	}{
 		"not asked for": {nil, false},
-		"none":          {&MutationSummary{Mutants: 10}, false},
-		"two of 100":    {&MutationSummary{Mutants: 100, Equivalent: 2}, false},
-		"three of 149":  {&MutationSummary{Mutants: 149, Equivalent: 3}, true},
+		"none":          {&results.MutationSummary{Mutants: 10}, false},
+		"two of 100":    {&results.MutationSummary{Mutants: 100, Equivalent: 2}, false},
+		"three of 149":  {&results.MutationSummary{Mutants: 149, Equivalent: 3}, true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -76,10 +79,10 @@ func TestTooManyEquivalents(t *testing.T) {
 
 func TestOnlySomeCases(t *testing.T) {
 	report := runSample(t, nil, Options{Only: regexp.MustCompile("^no-shrink/fewer while")})
-	same(t, printed(t, report, "table"), "ok     no-shrink  3 cases\n3 passed, 0 failed\n")
+	ruletest.WantText(t, printed(t, report, "table"), "ok     no-shrink  3 cases\n3 passed, 0 failed\n")
 
 	none := runSample(t, nil, Options{Only: regexp.MustCompile("nothing is called that")})
-	same(t, printed(t, none, "table"), "ERROR  no test case was run\n1 error\n0 passed, 0 failed\n")
+	ruletest.WantText(t, printed(t, none, "table"), "ERROR  no test case was run\n1 error\n0 passed, 0 failed\n")
 }
 
 func TestOneFileOfAFolder(t *testing.T) {
@@ -89,7 +92,7 @@ func TestOneFileOfAFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	same(t, printed(t, report, "table"), "ok     paint-approved  7 cases\n"+paintWarning+"7 passed, 0 failed\n")
+	ruletest.WantText(t, printed(t, report, "table"), "ok     paint-approved  7 cases\n"+paintWarning+"7 passed, 0 failed\n")
 }
 
 func TestCancelledRun(t *testing.T) {

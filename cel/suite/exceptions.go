@@ -10,8 +10,8 @@ import (
 // isExcepted reports whether an exception covers the case. It then passes whatever the expression says, so it shows nothing about that.
 func (t *trial) isExcepted() bool { return t.rule != nil && t.rule.ExceptionFor(t.request) != nil }
 
-// usedExceptions describes the exceptions that a verdict depends on.
-func usedExceptions(v cel.Verdict) (texts []string) {
+// UsedExceptions describes the exceptions that a verdict depends on.
+func UsedExceptions(v cel.Verdict) (texts []string) {
 	for _, b := range v.Bypasses {
 		if e := b.Exception; e != nil {
 			texts = append(texts, fmt.Sprintf("the exception %s of rule %s admits this request until %s: %s",

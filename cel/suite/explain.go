@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/explain"
+	"github.com/quorate/quorate/cel/suite/casefile"
 )
 
 // Explained is how a rule judged a request, and every layer's verdict on it.
@@ -23,10 +24,10 @@ type LayerVerdict struct {
 }
 
 // Explain tells how a rule judges a case's request.
-func (f *Folder) Explain(ctx context.Context, ruleID string, c *Case) (*Explained, error) {
+func (f *Folder) Explain(ctx context.Context, ruleID string, c *casefile.Case) (*Explained, error) {
 	rule, ok := f.Catalogue.Rule(ruleID)
 	if !ok {
-		return nil, fmt.Errorf("%w: %q", ErrNoRule, ruleID)
+		return nil, fmt.Errorf("%w: %q", casefile.ErrNoRule, ruleID)
 	}
 	b, err := newBench(f)
 	if err != nil {
@@ -40,11 +41,11 @@ func (f *Folder) Explain(ctx context.Context, ruleID string, c *Case) (*Explaine
 	if err != nil {
 		return nil, err
 	}
-	if c.isOnlyObjects { // The facts then follow from the status, as in the webhook.
+	if c.IsOnlyObjects { // The facts then follow from the status, as in the webhook.
 		t.request.Facts, t.request.Cluster = nil, emptyCluster{}
 	}
 	out := &Explained{}
-	for _, layer := range layers {
+	for _, layer := range casefile.Layers {
 		if b.layers[layer] == nil {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/casefile"
 )
 
 func TestExplainCase(t *testing.T) {
@@ -48,7 +49,7 @@ func TestExplainObjects(t *testing.T) {
 	folder := sampleFolder(t)
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			c := ObjectsCase("new.yaml", test.before, test.after)
+			c := casefile.ObjectsCase("new.yaml", test.before, test.after)
 			if c.Operation != test.operation {
 				t.Errorf("got %s", c.Operation)
 			}
@@ -65,11 +66,11 @@ func TestExplainObjects(t *testing.T) {
 
 func TestExplainProblems(t *testing.T) {
 	folder := sampleFolder(t)
-	if _, err := folder.Files[0].Case("x"); !errors.Is(err, ErrNoCase) || err.Error() != `no such case: "x" in widgets/no-shrink_test.yaml` {
+	if _, err := folder.Files[0].Case("x"); !errors.Is(err, casefile.ErrNoCase) || err.Error() != `no such case: "x" in widgets/no-shrink_test.yaml` {
 		t.Errorf("got %v", err)
 	}
-	c := ObjectsCase("new.yaml", nil, map[string]any{"spec": map[string]any{"colour": "red"}})
-	if _, err := folder.Explain(context.Background(), "x", c); !errors.Is(err, ErrNoRule) || err.Error() != `no such rule: "x"` {
+	c := casefile.ObjectsCase("new.yaml", nil, map[string]any{"spec": map[string]any{"colour": "red"}})
+	if _, err := folder.Explain(context.Background(), "x", c); !errors.Is(err, casefile.ErrNoRule) || err.Error() != `no such rule: "x"` {
 		t.Errorf("got %v", err)
 	}
 	_, err := folder.Explain(context.Background(), "no-shrink", c)

@@ -15,6 +15,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/syntax"
 )
 
 // predict returns what a layer does in a cluster. A test case's verdict leaves out the folder's match and an AdmissionRule's action.
@@ -29,13 +31,13 @@ func (b *bench) predict(ctx context.Context, layer cel.Layer, t *trial) (LayerVe
 	switch match := b.folder.Catalogue.Match; {
 	case t.rule.Own != nil:
 		v.Verdict, reason = predictOwn(ctx, t)
-	case match != nil && v.Verdict.Outcome != Skip && layer != cel.LayerCRD && (layer != cel.LayerWebhook || t.of.builtIn != nil):
+	case match != nil && v.Verdict.Outcome != casefile.Skip && layer != cel.LayerCRD && (layer != cel.LayerWebhook || t.of.BuiltIn != nil):
 		reason, err = whyNotSelected(ctx, match.For(t.request.Resource), t)
 	}
-	notes := usedExceptions(v.Verdict)
+	notes := UsedExceptions(v.Verdict)
 	if reason != "" {
 		notes = []string{fmt.Sprintf("the request is not selected: %s; otherwise the verdict would be %s", reason, v.Verdict.Outcome)}
-		v.Verdict = cel.Verdict{Outcome: Skip}
+		v.Verdict = cel.Verdict{Outcome: casefile.Skip}
 	}
 	if layer == cel.LayerWebhook {
 		notes = append(notes, t.assumptions()...)
@@ -48,7 +50,7 @@ func (b *bench) predict(ctx context.Context, layer cel.Layer, t *trial) (LayerVe
 func predictOwn(ctx context.Context, t *trial) (_ cel.Verdict, reason string) {
 	object := &v1alpha1.AdmissionRule{Spec: *t.rule.Own}
 	object.Name, object.Spec.NamespaceSelector = t.rule.ID, nil
-	if selector, set := t.rule.Own.NamespaceSelector.LabelSelector(), labels.Set(t.request.NamespaceLabels); !selects(selector, set) {
+	if selector, set := t.rule.Own.NamespaceSelector.LabelSelector(), labels.Set(t.request.NamespaceLabels); !Selects(selector, set) {
 		reason = fmt.Sprintf("the namespace has the labels %s, which do not match %s", set, metav1.FormatLabelSelector(selector))
 	}
 	return new(cel.Engine).WithUserRules(cel.CompileUserRule(object)).Judge(ctx, t.request), reason
@@ -56,8 +58,8 @@ func predictOwn(ctx context.Context, t *trial) (_ cel.Verdict, reason string) {
 
 // assumptions describes what the rule reads from a cluster and the case does not give.
 func (t *trial) assumptions() []string {
-	switch readsFacts := readsOfRule(t.rule).variable("facts"); {
-	case t.c.isOnlyObjects && (readsFacts || len(t.rule.Live) > 0):
+	switch readsFacts := syntax.ReadsOfRule(t.rule).Variable("facts"); {
+	case t.c.IsOnlyObjects && (readsFacts || len(t.rule.Live) > 0):
 		return []string{"no cluster was read: only the old object and its status are known; a test case can set facts and live"}
 	case readsFacts && reflect.ValueOf(t.c.Facts).IsZero():
 		return []string{"all facts are zero, because the case sets none"}
@@ -75,8 +77,8 @@ func whyNotSelected(ctx context.Context, match *cel.Match, t *trial) (string, er
 		if !labels.SelectorFromValidatedSet(wanted).Matches(labels.Set(selector)) {
 			return "spec.selector does not have the labels " + labels.Set(wanted).String(), nil
 		}
-		r.Object, r.OldObject = scaleOf(r.Object, t.of.replicasPath), scaleOf(r.OldObject, t.of.replicasPath)
-	} else if !hasLabels(r.Object, match.Labels) && !hasLabels(r.OldObject, match.Labels) {
+		r.Object, r.OldObject = scaleOf(r.Object, t.of.ReplicasPath), scaleOf(r.OldObject, t.of.ReplicasPath)
+	} else if !HasLabels(r.Object, match.Labels) && !HasLabels(r.OldObject, match.Labels) {
 		return "the object does not have the labels " + labels.Set(match.Labels).String(), nil
 	}
 	if len(match.Conditions) == 0 {
@@ -95,11 +97,11 @@ func whyNotSelected(ctx context.Context, match *cel.Match, t *trial) (string, er
 	for _, c := range match.Conditions {
 		policy.Spec.Validations = append(policy.Spec.Validations, admissionv1.Validation{Expression: c.Expression, Message: c.Name})
 	}
-	bound, err := apiserver.NewBoundPolicy(policy, []*admissionv1.ValidatingAdmissionPolicyBinding{denyEverywhere()})
+	bound, err := apiserver.NewBoundPolicy(policy, []*admissionv1.ValidatingAdmissionPolicyBinding{DenyEverywhere()})
 	if err != nil {
 		return "", fmt.Errorf("compile the match conditions: %w", err)
 	}
-	v, _ := bound.Judge(ctx, apiserver.PolicyInput{Request: &r, Resource: t.of.resource})
+	v, _ := bound.Judge(ctx, apiserver.PolicyInput{Request: &r, Resource: t.of.Resource})
 	for _, f := range v.Findings {
 		if f.Outcome == cel.Deny {
 			return fmt.Sprintf("the match condition %s is false", f.Message), nil
@@ -108,8 +110,8 @@ func whyNotSelected(ctx context.Context, match *cel.Match, t *trial) (string, er
 	return "", nil
 }
 
-// hasLabels reports whether an object has the labels of a folder's match.
-func hasLabels(object map[string]any, wanted map[string]string) bool {
+// HasLabels reports whether an object has the labels of a folder's match.
+func HasLabels(object map[string]any, wanted map[string]string) bool {
 	labels := (&unstructured.Unstructured{Object: object}).GetLabels()
 	for key, want := range wanted {
 		if value, ok := labels[key]; !ok || want != "*" && value != want {
@@ -119,8 +121,8 @@ func hasLabels(object map[string]any, wanted map[string]string) bool {
 	return true
 }
 
-// selects is true for a selector that is missing or invalid. The evaluation reports the latter.
-func selects(selector *metav1.LabelSelector, set labels.Set) bool {
+// Selects is true for a selector that is missing or invalid. The evaluation reports the latter.
+func Selects(selector *metav1.LabelSelector, set labels.Set) bool {
 	parsed, err := metav1.LabelSelectorAsSelector(selector)
 	return selector == nil || err != nil || parsed.Matches(set)
 }

@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/results"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -55,7 +56,7 @@ func edited(t *testing.T, name, old, new string) string {
 	return strings.Replace(string(data), old, new, 1)
 }
 
-func runSample(t *testing.T, files map[string]string, o Options) *Report {
+func runSample(t *testing.T, files map[string]string, o Options) *results.Report {
 	t.Helper()
 	report, err := Run(context.Background(), sample(t, files), []Target{{Dir: "widgets"}}, o)
 	if err != nil {
@@ -64,34 +65,13 @@ func runSample(t *testing.T, files map[string]string, o Options) *Report {
 	return report
 }
 
-func printed(t *testing.T, r *Report, format string) string {
+func printed(t *testing.T, r *results.Report, format string) string {
 	t.Helper()
 	var out bytes.Buffer
-	if err := r.Write(&out, format, Style{Version: "v1.2.3"}); err != nil {
+	if err := r.Write(&out, format, results.Style{Version: "v1.2.3"}); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()
-}
-
-// same fails with the first line that differs.
-func same(t *testing.T, got, want string) {
-	t.Helper()
-	if got == want {
-		return
-	}
-	a, b := strings.Split(got, "\n"), strings.Split(want, "\n")
-	for i := range max(len(a), len(b)) {
-		if i >= len(a) || i >= len(b) || a[i] != b[i] {
-			t.Fatalf("line %d differs\ngot:  %q\nwant: %q\nall of it:\n%s", i+1, at(a, i), at(b, i), got)
-		}
-	}
-}
-
-func at(lines []string, i int) string {
-	if i < len(lines) {
-		return lines[i]
-	}
-	return "(no such line)"
 }
 
 // decodeRule reads r.yaml; without an expression it gets one of two conditions.

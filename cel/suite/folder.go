@@ -15,6 +15,10 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/resources"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/cel/suite/standin"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -27,14 +31,14 @@ type Folder struct {
 	Catalogue *cel.Catalogue
 	// CRDs carry the folder's rules, whatever the files on disk carry.
 	CRDs  []*apiextensionsv1.CustomResourceDefinition
-	Files []*File
+	Files []*casefile.File
 	// Problems are case files that cannot be used; the others can.
-	Problems []Problem
+	Problems []results.Problem
 
-	kinds   map[string]*kind
-	source  source // of policy.yaml
-	library *library
-	own     []*ownRule
+	kinds   map[string]*standin.Kind
+	source  manifestfile.Source // of policy.yaml
+	Library *standin.Library
+	Own     []*OwnRule
 }
 
 // LoadFolder reads a folder's rules, CRDs and cases. An error means that nothing
@@ -52,10 +56,10 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 	if f.Policy, f.source, err = readPolicy(fsys, dir); err != nil {
 		return nil, err
 	}
-	if f.library, err = readLibrary(fsys, dir, f.Policy, f.source); err != nil {
+	if f.Library, err = readLibrary(fsys, dir, f.Policy, f.source); err != nil {
 		return nil, err
 	}
-	if f.own, err = ownRules(f.library, fsys); err != nil {
+	if f.Own, err = OwnRules(f.Library, fsys); err != nil {
 		return nil, err
 	}
 	f.Catalogue, err = cel.Load(fsys, dir)
@@ -63,12 +67,12 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 		return nil, err
 	}
 	if crds == nil {
-		if err := f.library.addCRDs(fsys, dir, f.Policy.CRDs); err != nil {
+		if err := f.Library.AddCRDs(fsys, dir, f.Policy.CRDs); err != nil {
 			return nil, err
 		}
 	}
 	if err != nil {
-		if len(f.library.manifests) == 0 {
+		if len(f.Library.Manifests) == 0 {
 			return nil, err
 		}
 		f.Catalogue = &cel.Catalogue{Group: cel.DefaultGroup}
@@ -84,7 +88,7 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 	if f.CRDs, err = generate.Inject(f.Catalogue, crds); err != nil {
 		return nil, err
 	}
-	if f.kinds, err = kindsOf(f.Catalogue.Group, f.CRDs); err != nil {
+	if f.kinds, err = standin.KindsOf(f.Catalogue.Group, f.CRDs); err != nil {
 		return nil, err
 	}
 	return f, f.loadCases(fsys)
@@ -93,21 +97,21 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 // readCRDs returns the CRDs that policy.yaml names. Without any, rules for Quorate's kinds get
 // those in this binary.
 func (f *Folder) readCRDs(fsys fs.FS) ([]*apiextensionsv1.CustomResourceDefinition, error) {
-	crds, err := ReadCRDs(fsys, f.Dir, f.Policy.CRDs)
-	if !errors.Is(err, ErrNoCRDs) || f.Catalogue.Group != cel.DefaultGroup || !slices.Equal(f.Policy.CRDs, defaultCRDs) {
+	crds, err := standin.ReadCRDs(fsys, f.Dir, f.Policy.CRDs)
+	if !errors.Is(err, standin.ErrNoCRDs) || f.Catalogue.Group != cel.DefaultGroup || !slices.Equal(f.Policy.CRDs, defaultCRDs) {
 		return crds, err
 	}
 	for _, r := range f.Catalogue.Rules {
-		if k, _ := f.library.kindOf(v1alpha1.GroupVersion, r.Resource); k == nil && !strings.Contains(r.AppliesTo()[0], "/") {
+		if k, _ := f.Library.KindOf(v1alpha1.GroupVersion, r.Resource); k == nil && !strings.Contains(r.AppliesTo()[0], "/") {
 			return nil, err
 		}
 	}
-	return quorateCRDs()
+	return standin.QuorateCRDs()
 }
 
 // rule finds a rule file's rule or an AdmissionRule.
 func (f *Folder) rule(id string) (*cel.Rule, bool) {
-	return (&cel.Catalogue{Rules: slices.Concat(f.Catalogue.Rules, rulesOf(f.own))}).Rule(id)
+	return (&cel.Catalogue{Rules: slices.Concat(f.Catalogue.Rules, rulesOf(f.Own))}).Rule(id)
 }
 
 func (f *Folder) loadCases(fsys fs.FS) error {
@@ -116,18 +120,18 @@ func (f *Folder) loadCases(fsys fs.FS) error {
 		return fmt.Errorf("find case files: %w", err)
 	}
 	for _, name := range files[yamlfile.Cases] {
-		file, err := ReadFile(fsys, name)
+		file, err := casefile.ReadFile(fsys, name)
 		if err != nil {
 			f.report(name, err)
 			continue
 		}
-		if _, ok := f.library.find(file.Kind, file.Rule); file.Kind != "" && !ok {
-			f.Problems = append(f.Problems, Problem{At: file.At, Kind: KindUnknownRule, Rule: file.Rule,
+		if _, ok := f.Library.Find(file.Kind, file.Rule); file.Kind != "" && !ok {
+			f.Problems = append(f.Problems, results.Problem{At: file.At, Kind: results.KindUnknownRule, Rule: file.Rule,
 				Message: fmt.Sprintf("the directory has no %s %q; add its file, or name the file under manifests in %s", file.Kind, file.Rule, cel.PolicyFile)})
 			continue
 		}
 		if _, ok := f.rule(file.Rule); file.Kind == "" && !ok {
-			f.Problems = append(f.Problems, Problem{At: file.At, Kind: KindUnknownRule, Rule: file.Rule,
+			f.Problems = append(f.Problems, results.Problem{At: file.At, Kind: results.KindUnknownRule, Rule: file.Rule,
 				Message: fmt.Sprintf("rule: the directory has no rule %q", file.Rule)})
 			continue
 		}
@@ -137,17 +141,17 @@ func (f *Folder) loadCases(fsys fs.FS) error {
 }
 
 func (f *Folder) report(file string, err error) {
-	for _, one := range flatten(err) {
-		at, message := positionOf(one, Position{File: file})
-		f.Problems = append(f.Problems, Problem{At: at, Kind: KindFile, Message: message})
+	for _, one := range manifestfile.Flatten(err) {
+		at, message := manifestfile.PositionOf(one, manifestfile.Position{File: file})
+		f.Problems = append(f.Problems, results.Problem{At: at, Kind: results.KindFile, Message: message})
 	}
 }
 
 // kind gives what is known of a rule's resource.
-func (f *Folder) kind(resource string) (*kind, error) {
+func (f *Folder) kind(resource string) (*standin.Kind, error) {
 	k, ok := f.kinds[resource]
 	if !ok {
-		return nil, fmt.Errorf("%w: %s.%s", ErrNoSchema, resource, f.Catalogue.Group)
+		return nil, fmt.Errorf("%w: %s.%s", standin.ErrNoSchema, resource, f.Catalogue.Group)
 	}
 	return k, nil
 }
@@ -188,27 +192,27 @@ func PassedOver(fsys fs.FS, dir string) []string {
 }
 
 // readLibrary reads the manifests in a folder, and those that its settings name.
-func readLibrary(fsys fs.FS, dir string, policy Policy, settings source) (*library, error) {
+func readLibrary(fsys fs.FS, dir string, policy Policy, settings manifestfile.Source) (*standin.Library, error) {
 	listed, err := yamlfile.List(fsys, dir)
 	if err != nil {
 		return nil, fmt.Errorf("find manifests: %w", err)
 	}
 	files := listed[yamlfile.Manifest]
 	for i, glob := range policy.Manifests {
-		found, err := globFiles(fsys, dir, glob)
+		found, err := standin.GlobFiles(fsys, dir, glob)
 		if err != nil || len(found) == 0 {
-			return nil, settings.errorf(settings.at("manifests", fmt.Sprint(i)), "manifests: no file matches %q", glob)
+			return nil, settings.Errorf(settings.At("manifests", fmt.Sprint(i)), "manifests: no file matches %q", glob)
 		}
 		files = append(files, found...)
 	}
-	l := &library{}
+	l := &standin.Library{}
 	slices.Sort(files)
 	for _, file := range slices.Compact(files) {
-		found, err := readManifests(fsys, file)
+		found, err := manifestfile.ReadManifests(fsys, file)
 		if err != nil {
 			return nil, err
 		}
-		l.manifests = append(l.manifests, found...)
+		l.Manifests = append(l.Manifests, found...)
 	}
 	return l, nil
 }
@@ -230,4 +234,4 @@ func needsCRDs(c *cel.Catalogue) bool {
 	return false
 }
 
-func (f *Folder) hasRuleFiles() bool { return f.Catalogue != nil && len(f.Catalogue.Rules) > 0 }
+func (f *Folder) HasRuleFiles() bool { return f.Catalogue != nil && len(f.Catalogue.Rules) > 0 }

@@ -8,16 +8,18 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/standin"
 )
 
 // live binds what a case says of the live world. A name that the case leaves out
 // does not exist: null, or an empty list.
-func (b *bench) live(c *Case, r *cel.Request) (map[string]any, error) {
+func (b *bench) live(c *casefile.Case, r *cel.Request) (map[string]any, error) {
 	reads := b.readsOf(r.Resource)
 	var problems []error
 	for _, name := range slices.Sorted(maps.Keys(c.Live)) {
 		if _, ok := reads[name]; !ok {
-			problems = append(problems, c.source.errorf(c.source.at("live", name),
+			problems = append(problems, c.Source.Errorf(c.Source.At("live", name),
 				"live.%s: no rule for %s declares this variable", name, r.Resource))
 		}
 	}
@@ -43,17 +45,17 @@ func (b *bench) readsOf(resource string) map[string]cel.LiveRead {
 	return reads
 }
 
-func (b *bench) liveValue(c *Case, name string, read cel.LiveRead, objectName string) (any, error) {
+func (b *bench) liveValue(c *casefile.Case, name string, read cel.LiveRead, objectName string) (any, error) {
 	k, err := b.folder.kind(read.Resource)
 	if err != nil {
-		return nil, c.source.errorf(c.source.at("live", name), "live.%s: %v", name, err)
+		return nil, c.Source.Errorf(c.Source.At("live", name), "live.%s: %v", name, err)
 	}
 	if read.Name == "" {
 		return b.liveList(c, k, name)
 	}
 	object, ok := c.Live[name].(map[string]any)
 	if c.Live[name] != nil && !ok {
-		return nil, c.source.errorf(c.source.at("live", name), "live.%s: must be an object", name)
+		return nil, c.Source.Errorf(c.Source.At("live", name), "live.%s: must be an object", name)
 	}
 	if object == nil {
 		return nil, nil
@@ -62,17 +64,17 @@ func (b *bench) liveValue(c *Case, name string, read cel.LiveRead, objectName st
 	return object, errors.Join(liveFaults(k, c, object, "live", name)...)
 }
 
-func (b *bench) liveList(c *Case, k *kind, name string) (any, error) {
+func (b *bench) liveList(c *casefile.Case, k *standin.Kind, name string) (any, error) {
 	items, ok := c.Live[name].([]any)
 	if c.Live[name] != nil && !ok {
-		return nil, c.source.errorf(c.source.at("live", name), "live.%s: must be a list", name)
+		return nil, c.Source.Errorf(c.Source.At("live", name), "live.%s: must be a list", name)
 	}
 	list := make([]any, 0, len(items))
 	var problems []error
 	for i, item := range items {
 		object, ok := item.(map[string]any)
 		if !ok {
-			problems = append(problems, c.source.errorf(c.source.at("live", name, fmt.Sprint(i)), "live.%s[%d]: must be an object", name, i))
+			problems = append(problems, c.Source.Errorf(c.Source.At("live", name, fmt.Sprint(i)), "live.%s[%d]: must be an object", name, i))
 			continue
 		}
 		object = storedObject(k, c, object, liveName("", i))
@@ -83,17 +85,17 @@ func (b *bench) liveList(c *Case, k *kind, name string) (any, error) {
 }
 
 // storedObject completes an object that the cluster of a case has.
-func storedObject(k *kind, c *Case, object map[string]any, name string) map[string]any {
-	if object = k.complete(object, name, c.Raw); !c.Raw {
-		k.setServerMetadata(&cel.Request{OldObject: object, Now: cmp.Or(c.Now, DefaultNow)})
+func storedObject(k *standin.Kind, c *casefile.Case, object map[string]any, name string) map[string]any {
+	if object = k.Complete(object, name, c.Raw); !c.Raw {
+		k.SetServerMetadata(&cel.Request{OldObject: object, Now: cmp.Or(c.Now, casefile.DefaultNow)})
 	}
 	return object
 }
 
-func liveFaults(k *kind, c *Case, object map[string]any, at ...string) []error {
+func liveFaults(k *standin.Kind, c *casefile.Case, object map[string]any, at ...string) []error {
 	var problems []error
-	for _, f := range k.check(object, nil, c.Raw) {
-		problems = append(problems, c.source.errorf(c.source.at(append(slices.Clone(at), f.path...)...), "%s: %s", joined(at), f.problem))
+	for _, f := range k.Check(object, nil, c.Raw) {
+		problems = append(problems, c.Source.Errorf(c.Source.At(append(slices.Clone(at), f.Path...)...), "%s: %s", casefile.Joined(at), f.Problem))
 	}
 	return problems
 }
@@ -102,5 +104,5 @@ func liveName(name string, i int) string {
 	if name != "" {
 		return name
 	}
-	return fmt.Sprintf("%s-%d", sampleName, i)
+	return fmt.Sprintf("%s-%d", casefile.SampleName, i)
 }

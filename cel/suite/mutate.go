@@ -8,6 +8,9 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/cel/suite/syntax"
 	"github.com/quorate/quorate/internal/base/format"
 )
 
@@ -15,8 +18,8 @@ import (
 const workers = 2
 
 // mutate judges each mutant of an expression by its own cases.
-func (w *watcher) mutate(ctx context.Context, trials []*trial) (RuleMutation, error) {
-	m := RuleMutation{Rule: w.id, File: w.place.file, Mutants: mutantsOf(w.tree, w.place)}
+func (w *watcher) mutate(ctx context.Context, trials []*trial) (results.RuleMutation, error) {
+	m := results.RuleMutation{Rule: w.id, File: w.place.File, Mutants: mutantsOf(w.tree, w.place)}
 	trials = slices.DeleteFunc(slices.Clone(trials), (*trial).exempt)
 	original, err := w.replace(w.text)
 	if err != nil {
@@ -27,7 +30,7 @@ func (w *watcher) mutate(ctx context.Context, trials []*trial) (RuleMutation, er
 		expected[i] = original(ctx, t)
 	}
 	var wait sync.WaitGroup
-	next := make(chan *Mutant)
+	next := make(chan *results.Mutant)
 	for range workers {
 		wait.Go(func() {
 			for mutant := range next {
@@ -43,16 +46,16 @@ func (w *watcher) mutate(ctx context.Context, trials []*trial) (RuleMutation, er
 	return m, ctx.Err()
 }
 
-func (w *watcher) try(ctx context.Context, m *Mutant, trials []*trial, expected []string) {
+func (w *watcher) try(ctx context.Context, m *results.Mutant, trials []*trial, expected []string) {
 	mutated, err := w.replace(m.Expression)
 	if err != nil {
-		m.State = Invalid
+		m.State = results.Invalid
 		return
 	}
-	m.State = Survived
+	m.State = results.Survived
 	for i, t := range trials {
 		if mutated(ctx, t) != expected[i] {
-			m.State, m.KilledBy = Killed, t.c.Name
+			m.State, m.KilledBy = results.Killed, t.c.Name
 			return
 		}
 	}
@@ -73,20 +76,20 @@ func outcomeOf(v cel.Verdict, rule string) cel.Outcome {
 	return cel.Allow
 }
 
-func mutantsOf(t *tree, place *placer) []Mutant {
-	var out []Mutant
+func mutantsOf(t *syntax.Tree, place *manifestfile.Placer) []results.Mutant {
+	var out []results.Mutant
 	count := map[string]int{}
-	for _, c := range changes(t) {
-		id := c.operator + " " + format.Abbreviate(t.text(c.at), maxSource)
-		if c.to != "" {
-			id += " -> " + c.to
+	for _, c := range syntax.Changes(t) {
+		id := c.Operator + " " + format.Abbreviate(t.Text(c.At), maxSource)
+		if c.To != "" {
+			id += " -> " + c.To
 		}
 		if count[id]++; count[id] > 1 {
 			id = fmt.Sprintf("%s #%d", id, count[id])
 		}
-		line, column := t.position(c.at.start)
-		out = append(out, Mutant{ID: id, At: place.position(line, column), Expression: c.expression,
-			Change: t.excerpt(c)})
+		line, column := t.Position(c.At.Start)
+		out = append(out, results.Mutant{ID: id, At: place.Position(line, column), Expression: c.Expression,
+			Change: t.Excerpt(c)})
 	}
 	return out
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/google/cel-go/interpreter"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/cel/suite/syntax"
 )
 
 // seen counts how often a condition was true and false.
@@ -22,7 +25,7 @@ type seen struct{ True, False int }
 // in a CRD or a policy.
 type expression struct {
 	id, text string
-	place    *placer
+	place    *manifestfile.Placer
 	// isVariable is set for a variable, which need not be a boolean.
 	isVariable bool
 	// watch compiles text in the expression's place, with the observer in its environment. The
@@ -33,7 +36,7 @@ type expression struct {
 }
 
 // engineExpression is a rule's expression in an engine. observed reduces a verdict to what a case asserts.
-func engineExpression(r *cel.Rule, engine *cel.Engine, place *placer, observed func(*trial, cel.Verdict) string) *expression {
+func engineExpression(r *cel.Rule, engine *cel.Engine, place *manifestfile.Placer, observed func(*trial, cel.Verdict) string) *expression {
 	return &expression{
 		id: r.ID, text: r.Expression, place: place,
 		watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
@@ -52,7 +55,7 @@ func ruleOutcome(t *trial, v cel.Verdict) string { return string(outcomeOf(v, t.
 
 // variableExpressions are the rule's own variables in an engine. Like the message itself, those that only
 // the message reads are not measured.
-func variableExpressions(r *cel.Rule, engine *cel.Engine, place placers) (all []*expression) {
+func variableExpressions(r *cel.Rule, engine *cel.Engine, place manifestfile.Placers) (all []*expression) {
 	for _, v := range r.DecidingVariables() {
 		if i := slices.Index(r.Variables, v); i >= r.SharedCount() {
 			e := variableExpression(r, engine, i)
@@ -156,8 +159,8 @@ func watchRule(engine *cel.Engine, id, expression string, variables []cel.Variab
 // goroutine.
 type watcher struct {
 	*expression
-	tree   *tree
-	leaves []*node
+	tree   *syntax.Tree
+	leaves []*syntax.Node
 	seen   []seen
 	// run evaluates the expression wherever a request leads to that, and reports whether
 	// it did at all. An evaluation that ends in an error counts.
@@ -165,16 +168,16 @@ type watcher struct {
 }
 
 func newWatcher(e *expression) (*watcher, error) {
-	t, err := parseTree(e.text)
+	t, err := syntax.Parse(e.text)
 	if err != nil {
 		return nil, err
 	}
-	t.isValue = e.isVariable && !isCondition(t.root)
-	w := &watcher{expression: e, tree: t, leaves: conditions(t)}
+	t.IsValue = e.isVariable && !syntax.IsCondition(t.Root)
+	w := &watcher{expression: e, tree: t, leaves: syntax.Conditions(t)}
 	w.seen = make([]seen, len(w.leaves))
 	value := celgo.TypeParamType("T")
-	w.run, err = e.watch(instrument(t, w.leaves), celgo.Function(observer,
-		celgo.Overload(observer+"_int_any", []*celgo.Type{celgo.IntType, value}, value, celgo.BinaryBinding(w.observe))))
+	w.run, err = e.watch(syntax.Instrument(t, w.leaves), celgo.Function(syntax.Observer,
+		celgo.Overload(syntax.Observer+"_int_any", []*celgo.Type{celgo.IntType, value}, value, celgo.BinaryBinding(w.observe))))
 	return w, err
 }
 
@@ -219,15 +222,15 @@ func (w *watcher) observe(id, value ref.Val) ref.Val {
 	return value
 }
 
-func (w *watcher) coverage() RuleCoverage {
-	c := RuleCoverage{Rule: w.id, File: w.place.file, Conditions: []Condition{}}
+func (w *watcher) coverage() results.RuleCoverage {
+	c := results.RuleCoverage{Rule: w.id, File: w.place.File, Conditions: []results.Condition{}}
 	for i, leaf := range w.leaves {
-		line, column := w.tree.position(leaf.start)
-		c.Conditions = append(c.Conditions, Condition{
-			Source: w.tree.text(leaf), At: w.place.position(line, column),
+		line, column := w.tree.Position(leaf.Start)
+		c.Conditions = append(c.Conditions, results.Condition{
+			Source: w.tree.Text(leaf), At: w.place.Position(line, column),
 			True: w.seen[i].True, False: w.seen[i].False,
 		})
 	}
-	c.Percent = percent(c.reached(), 2*len(c.Conditions))
+	c.Percent = results.Percent(c.Reached(), 2*len(c.Conditions))
 	return c
 }

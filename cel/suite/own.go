@@ -10,85 +10,87 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/lint"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/standin"
 	"github.com/quorate/quorate/internal/admission/builtin"
 )
 
-// quorateController is the controller's user name in a default installation.
-const quorateController = "system:serviceaccount:quorate-system:quorate-controller"
+// QuorateController is the controller's user name in a default installation.
+const QuorateController = "system:serviceaccount:quorate-system:quorate-controller"
 
-// ownRule is an AdmissionRule in a file.
-type ownRule struct {
-	manifest
-	object *v1alpha1.AdmissionRule
+// OwnRule is an AdmissionRule in a file.
+type OwnRule struct {
+	manifestfile.Manifest
+	Object *v1alpha1.AdmissionRule
 	rule   *cel.Rule
-	// unknownZones make a cluster refuse the rule, but it can be evaluated.
-	unknownZones []cel.RuleProblem
+	// UnknownZones make a cluster refuse the rule, but it can be evaluated.
+	UnknownZones []cel.RuleProblem
 }
 
-// ownRules reads the library's AdmissionRules, and checks them as a cluster does when they are applied, but for unknownZones.
-func ownRules(l *library, fsys fs.FS) ([]*ownRule, error) {
-	var all []*ownRule
+// OwnRules reads the library's AdmissionRules, and checks them as a cluster does when they are applied, but for unknownZones.
+func OwnRules(l *standin.Library, fsys fs.FS) ([]*OwnRule, error) {
+	var all []*OwnRule
 	var problems []error
-	for _, m := range l.all(ownRuleKind) {
-		if first, _ := l.find(ownRuleKind, m.name()); first != m {
-			problems = append(problems, m.errorf([]string{"metadata", "name"}, "AdmissionRule %s is also defined in %s", m.name(), first.file))
+	for _, m := range l.All(standin.OwnRuleKind) {
+		if first, _ := l.Find(standin.OwnRuleKind, m.Name()); first != m {
+			problems = append(problems, m.Errorf([]string{"metadata", "name"}, "AdmissionRule %s is also defined in %s", m.Name(), first.File))
 		}
-		own, err := readOwnRule(l, fsys, m)
+		own, err := ReadOwnRule(l, fsys, m)
 		all, problems = append(all, own), append(problems, err)
 	}
 	return all, errors.Join(problems...)
 }
 
-func readOwnRule(l *library, fsys fs.FS, m manifest) (*ownRule, error) {
-	if want := v1alpha1.GroupVersion.String(); m.apiVersion() != want {
-		return nil, m.errorf([]string{"apiVersion"}, "apiVersion: must be %s", want)
+func ReadOwnRule(l *standin.Library, fsys fs.FS, m manifestfile.Manifest) (*OwnRule, error) {
+	if want := v1alpha1.GroupVersion.String(); m.APIVersion() != want {
+		return nil, m.Errorf([]string{"apiVersion"}, "apiVersion: must be %s", want)
 	}
-	k, err := l.kindOf(v1alpha1.GroupVersion, ownRuleKind)
+	k, err := l.KindOf(v1alpha1.GroupVersion, standin.OwnRuleKind)
 	if err != nil {
 		return nil, err
 	}
-	_, faults, err := k.read(m)
+	_, faults, err := k.Read(m)
 	if err != nil {
 		return nil, err
 	}
 	if len(faults) > 0 {
-		return nil, m.faultsOf(faults)
+		return nil, m.FaultsOf(faults)
 	}
-	own := &ownRule{manifest: m, object: &v1alpha1.AdmissionRule{}}
-	if err := m.decode(own.object); err != nil {
+	own := &OwnRule{Manifest: m, Object: &v1alpha1.AdmissionRule{}}
+	if err := m.Decode(own.Object); err != nil {
 		return nil, err
 	}
-	own.rule = cel.OwnRule(own.object)
-	own.rule.File = m.file
+	own.rule = cel.OwnRule(own.Object)
+	own.rule.File = m.File
 	return own, own.check(fsys)
 }
 
-func (o *ownRule) check(fsys fs.FS) error {
-	checker, err := ruleChecker()
+func (o *OwnRule) check(fsys fs.FS) error {
+	checker, err := RuleChecker()
 	if err != nil {
 		return err
 	}
-	found := checker.Check(o.object)
-	if o.unknownZones = checker.UnknownZones(o.object); slices.Equal(found, o.unknownZones) {
+	found := checker.Check(o.Object)
+	if o.UnknownZones = checker.UnknownZones(o.Object); slices.Equal(found, o.UnknownZones) {
 		return nil
 	}
 	return o.errorsOf(fsys, found)
 }
 
-func (o *ownRule) errorsOf(fsys fs.FS, found []cel.RuleProblem) error {
+func (o *OwnRule) errorsOf(fsys fs.FS, found []cel.RuleProblem) error {
 	var problems []error
 	for _, p := range found {
-		problems = append(problems, o.source().errorf(o.place(fsys, p), "%s: %s", p.Field, p.Message))
+		problems = append(problems, o.Source().Errorf(o.Place(fsys, p), "%s: %s", p.Field, p.Message))
 	}
 	return errors.Join(problems...)
 }
 
-var ruleChecker = sync.OnceValues(func() (lint.RuleChecker, error) {
+var RuleChecker = sync.OnceValues(func() (lint.RuleChecker, error) {
 	builtIn, err := builtin.Load()
 	if err != nil {
 		return lint.RuleChecker{}, err
 	}
-	crds, err := quorateCRDs()
+	crds, err := standin.QuorateCRDs()
 	return lint.RuleChecker{BuiltIn: builtIn, CRDs: crds}, err
 })
 
@@ -102,14 +104,14 @@ func ReadOwnRules(fsys fs.FS, dir string) ([]*cel.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := ownRules(l, fsys)
+	own, err := OwnRules(l, fsys)
 	if err != nil {
 		return nil, err
 	}
 	return rulesOf(own), nil
 }
 
-func rulesOf(own []*ownRule) (all []*cel.Rule) {
+func rulesOf(own []*OwnRule) (all []*cel.Rule) {
 	for _, o := range own {
 		all = append(all, o.rule)
 	}
@@ -120,14 +122,14 @@ func rulesOf(own []*ownRule) (all []*cel.Rule) {
 // tested alone, because it does not depend on other rules.
 func OwnRuleFolder(rule *cel.Rule) (*Folder, error) {
 	f := &Folder{Catalogue: &cel.Catalogue{Group: v1alpha1.Group, Rules: []*cel.Rule{rule}}}
-	f.Policy.Controller = quorateController
-	crds, err := quorateCRDs()
+	f.Policy.Controller = QuorateController
+	crds, err := standin.QuorateCRDs()
 	if err != nil {
 		return nil, err
 	}
 	if f.CRDs, err = generate.Inject(f.Catalogue, crds); err != nil {
 		return nil, err
 	}
-	f.kinds, err = kindsOf(v1alpha1.Group, f.CRDs)
+	f.kinds, err = standin.KindsOf(v1alpha1.Group, f.CRDs)
 	return f, err
 }

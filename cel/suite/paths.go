@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -54,7 +55,7 @@ func Find(fsys fs.FS, paths []string) ([]Target, error) {
 }
 
 func find(fsys fs.FS, p string, found map[string]*Target) error {
-	if root, ok := cutRecursion(p); ok {
+	if root, ok := CutRecursion(p); ok {
 		return findBelow(fsys, root, p, found)
 	}
 	p = path.Clean(p)
@@ -81,8 +82,8 @@ func addDirectory(fsys fs.FS, dir string, found map[string]*Target) error {
 	return err
 }
 
-// cutRecursion returns the clean path without a final /..., and whether it had one.
-func cutRecursion(p string) (root string, isRecursive bool) {
+// CutRecursion returns the clean path without a final /..., and whether it had one.
+func CutRecursion(p string) (root string, isRecursive bool) {
 	if root, ok := strings.CutSuffix(p, "..."); ok && (root == "" || strings.HasSuffix(root, "/")) {
 		return path.Clean(root), true
 	}
@@ -140,7 +141,7 @@ func hidden(name string) bool {
 // other tools that are called alike.
 func marksFolder(fsys fs.FS, p string) bool {
 	if yamlfile.Stem(path.Base(p)) == yamlfile.Stem(cel.PolicyFile) {
-		return yamlfile.RoleOf(fsys, p) == yamlfile.Settings && !isManifest(fsys, p)
+		return yamlfile.RoleOf(fsys, p) == yamlfile.Settings && !IsManifest(fsys, p)
 	}
 	rule, ok := strings.CutSuffix(yamlfile.Stem(p), yamlfile.CasesSuffix)
 	if !ok || yamlfile.RoleOf(fsys, p) != yamlfile.Cases {
@@ -159,11 +160,11 @@ func testsManifest(fsys fs.FS, p, stem string) bool {
 	return has("cases") && (beside || has("crd") || has("policy"))
 }
 
-func isManifest(fsys fs.FS, p string) bool {
+func IsManifest(fsys fs.FS, p string) bool {
 	data, err := fs.ReadFile(fsys, p)
 	if err != nil {
 		return false // reading it again says why
 	}
-	_, kind := child(yamlfile.First(data), "kind")
+	_, kind := manifestfile.Child(yamlfile.First(data), "kind")
 	return kind != nil
 }

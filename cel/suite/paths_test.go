@@ -6,6 +6,10 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/standin"
+	"github.com/quorate/quorate/cel/suite/syntax"
 )
 
 func TestFind(t *testing.T) {
@@ -63,7 +67,7 @@ func TestHostFSFollowsParents(t *testing.T) {
 	if len(targets) != 2 || targets[0].Dir != "testdata/plain" || targets[1].Dir != "testdata/widgets" {
 		t.Errorf("got %v", targets)
 	}
-	crds, err := ReadCRDs(HostFS{}, "testdata/widgets/crds", []string{"../crds/*.yaml"})
+	crds, err := standin.ReadCRDs(HostFS{}, "testdata/widgets/crds", []string{"../crds/*.yaml"})
 	if err != nil || len(crds) != 1 {
 		t.Errorf("got %d CRDs, %v", len(crds), err)
 	}
@@ -81,14 +85,14 @@ func TestPositionsInRuleFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			files := fstest.MapFS{"r.yaml": &fstest.MapFile{Data: []byte(test.file)}}
 			rule := decodeRule(t, files)
-			tree, err := parseTree(rule.Expression)
+			tree, err := syntax.Parse(rule.Expression)
 			if err != nil {
 				t.Fatal(err)
 			}
-			place := placersOf(files, rule.File)("expression")
+			place := manifestfile.PlacersOf(files, rule.File)("expression")
 			var got []string
-			for _, leaf := range conditions(tree) {
-				got = append(got, place.position(tree.position(leaf.start)).String())
+			for _, leaf := range syntax.Conditions(tree) {
+				got = append(got, place.Position(tree.Position(leaf.Start)).String())
 			}
 			if want := strings.Fields(test.want); !slices.Equal(got, want) {
 				t.Errorf("got %v, want %v", got, want)

@@ -9,13 +9,17 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/cel/suite/standin"
 )
 
 // plain is a CRD or a ValidatingAdmissionPolicy that is tested as its authors wrote it.
 type plain interface {
 	layer() cel.Layer
 	// prepare completes a case's request. Problems carry their place.
-	prepare(*Case) (*trial, error)
+	prepare(*casefile.Case) (*trial, error)
 	// judge returns the verdict, and whether any expression that can refuse the request was evaluated.
 	judge(context.Context, *trial) (cel.Verdict, bool)
 	expressions() []*expression
@@ -25,7 +29,7 @@ type plain interface {
 func (r *runner) runPlain(ctx context.Context) error {
 	type tested struct{ kind, name, version string }
 	var order []tested
-	files := map[tested][]*File{}
+	files := map[tested][]*casefile.File{}
 	for _, f := range r.folder.Files {
 		if key := (tested{f.Kind, f.Rule, f.Version}); f.Kind != "" && r.selected(f.Path) {
 			if files[key] = append(files[key], f); len(files[key]) == 1 {
@@ -34,23 +38,23 @@ func (r *runner) runPlain(ctx context.Context) error {
 		}
 	}
 	r.requirePolicyCases()
-	unusable := r.review(r.folder.library, r.folder.library.manifests, func(m manifest) bool {
-		return slices.ContainsFunc(order, func(key tested) bool { return key.kind == m.kind() && key.name == m.name() })
+	unusable := r.Review(r.folder.Library, r.folder.Library.Manifests, func(m manifestfile.Manifest) bool {
+		return slices.ContainsFunc(order, func(key tested) bool { return key.kind == m.Kind() && key.name == m.Name() })
 	})
 	for _, key := range order {
 		var p plain
 		var err error
-		m, _ := r.folder.library.find(key.kind, key.name)
+		m, _ := r.folder.Library.Find(key.kind, key.name)
 		if slices.Contains(unusable, m) {
 			continue
 		}
-		if key.kind == crdKind {
-			p, err = newPlainCRD(r.fsys, r.folder, m, files[key][0])
+		if key.kind == standin.CRDKind {
+			p, err = newPlainCRD(r.FS, r.folder, m, files[key][0])
 		} else {
-			p, err = newPlainPolicy(r.fsys, r.folder, m)
+			p, err = newPlainPolicy(r.FS, r.folder, m)
 		}
 		if err != nil {
-			r.problems(files[key][0].Path, err)
+			r.Problems(files[key][0].Path, err)
 		} else if err := r.runCases(ctx, key.name, p, cases(files[key])); err != nil {
 			return err
 		}
@@ -64,15 +68,15 @@ func (r *runner) requirePolicyCases() {
 	if r.target.Files != nil || len(r.folder.Catalogue.Rules) > 0 || len(r.folder.Problems) > 0 {
 		return
 	}
-	for _, m := range r.folder.library.all(policyKind) {
-		if !slices.ContainsFunc(r.folder.Files, func(f *File) bool { return f.Kind == policyKind && f.Rule == m.name() }) {
-			r.report.Problems = append(r.report.Problems, Problem{Kind: KindNoCase, Rule: m.name(), At: m.source().at(),
-				Message: fmt.Sprintf("policy %[1]s has no test case; add a file NAME%[2]s with policy: %[1]s", m.name(), caseSuffix)})
+	for _, m := range r.folder.Library.All(standin.PolicyKind) {
+		if !slices.ContainsFunc(r.folder.Files, func(f *casefile.File) bool { return f.Kind == standin.PolicyKind && f.Rule == m.Name() }) {
+			r.Report.Problems = append(r.Report.Problems, results.Problem{Kind: results.KindNoCase, Rule: m.Name(), At: m.Source().At(),
+				Message: fmt.Sprintf("policy %[1]s has no test case; add a file NAME%[2]s with policy: %[1]s", m.Name(), caseSuffix)})
 		}
 	}
 }
 
-func (r *runner) runCases(ctx context.Context, name string, p plain, all []*Case) error {
+func (r *runner) runCases(ctx context.Context, name string, p plain, all []*casefile.Case) error {
 	var trials []*trial
 	for _, c := range all {
 		if r.options.Only != nil && !r.options.Only.MatchString(name+"/"+c.Name) {
@@ -80,23 +84,23 @@ func (r *runner) runCases(ctx context.Context, name string, p plain, all []*Case
 		}
 		t, err := p.prepare(c)
 		if err != nil {
-			r.problems(c.At.File, err)
+			r.Problems(c.At.File, err)
 			continue
 		}
-		if c.expectsInvalid() {
-			r.report.Cases = append(r.report.Cases, judgeInvalid(ctx, name, t))
+		if c.ExpectsInvalid() {
+			r.Report.Cases = append(r.Report.Cases, judgeInvalid(ctx, name, t))
 			continue
 		}
 		verdict, fired := p.judge(ctx, t)
-		layer := LayerResult{Layer: p.layer(), Verdict: verdict.Outcome}
+		layer := results.LayerResult{Layer: p.layer(), Verdict: verdict.Outcome}
 		layer.Failures = slices.Concat(comparePlain(expectedOf(c, p.layer()), verdict),
-			compareWarnings(c.Warnings, verdict.Warnings), compareAnnotations(c.AuditAnnotations, verdict.AuditAnnotations))
-		result := CaseResult{Rule: name, Name: c.Name, At: c.At, Layers: []LayerResult{layer}}
+			casefile.CompareWarnings(c.Warnings, verdict.Warnings), compareAnnotations(c.AuditAnnotations, verdict.AuditAnnotations))
+		result := results.CaseResult{Rule: name, Name: c.Name, At: c.At, Layers: []results.LayerResult{layer}}
 		if failure := vacuity(c.Fires, fired); failure != "" {
 			result.Failures = []string{failure}
 		}
-		result.Passed = len(result.complaints()) == 0
-		r.report.Cases, trials = append(r.report.Cases, result), append(trials, t)
+		result.Passed = len(result.Complaints()) == 0
+		r.Report.Cases, trials = append(r.Report.Cases, result), append(trials, t)
 	}
 	if ctx.Err() != nil || !r.options.Coverage && !r.options.Mutate {
 		return ctx.Err()
@@ -117,7 +121,7 @@ func (r *runner) measureEach(ctx context.Context, all []*expression, trials []*t
 func (r *runner) measurePlain(ctx context.Context, e *expression, trials []*trial) error {
 	w, err := newWatcher(e)
 	if err != nil {
-		r.problems(e.place.file, fmt.Errorf("%s: %w", e.id, err))
+		r.Problems(e.place.File, fmt.Errorf("%s: %w", e.id, err))
 		return nil
 	}
 	for _, t := range trials {
@@ -128,25 +132,25 @@ func (r *runner) measurePlain(ctx context.Context, e *expression, trials []*tria
 	return r.measure(ctx, w, trials)
 }
 
-func expectedOf(c *Case, layer cel.Layer) LayerExpect {
-	return c.Expect.Layers[layer].over(c.Expect.Common)
+func expectedOf(c *casefile.Case, layer cel.Layer) casefile.LayerExpect {
+	return c.Expect.Layers[layer].Over(c.Expect.Common)
 }
 
 // comparePlain identifies an objection by its message, since these expressions have no names.
 // Other objections to the same request are accepted.
-func comparePlain(want LayerExpect, got cel.Verdict) []string {
-	if want.Verdict == Warn && got.Outcome == cel.Allow {
-		return compareWarning(want, got.Warnings)
+func comparePlain(want casefile.LayerExpect, got cel.Verdict) []string {
+	if want.Verdict == casefile.Warn && got.Outcome == cel.Allow {
+		return casefile.CompareWarning(want, got.Warnings)
 	}
 	if want.Verdict == got.Outcome && len(got.Findings) == 0 ||
-		slices.ContainsFunc(got.Findings, func(f cel.Finding) bool { return f.Outcome == want.Verdict && want.accepts(f.Message) }) {
+		slices.ContainsFunc(got.Findings, func(f cel.Finding) bool { return f.Outcome == want.Verdict && want.Accepts(f.Message) }) {
 		return nil
 	}
 	var said []string
 	for _, f := range got.Findings {
 		said = append(said, fmt.Sprintf("%s: %s", f.Outcome, f.Message))
 	}
-	return []string{fmt.Sprintf("the verdict differs\nwant: %s\ngot:  %s", want.describeWithMessage(), cmp.Or(strings.Join(said, "\n      "), string(got.Outcome)))}
+	return []string{fmt.Sprintf("the verdict differs\nwant: %s\ngot:  %s", want.DescribeWithMessage(), cmp.Or(strings.Join(said, "\n      "), string(got.Outcome)))}
 }
 
 func compareAnnotations(want, got map[string]string) []string {
@@ -168,11 +172,11 @@ func observedIn(layer cel.Layer) func(*trial, cel.Verdict) string {
 }
 
 // newTrial completes the request of a case for a kind.
-func (f *Folder) newTrial(k *kind, c *Case) (*trial, error) {
-	request, err := newRequest(k, c, k.resource.Resource)
+func (f *Folder) newTrial(k *standin.Kind, c *casefile.Case) (*trial, error) {
+	request, err := casefile.NewRequest(k, c, k.Resource.Resource)
 	if c.Controller && err == nil {
 		request.User, err = f.controller(c)
 	}
-	request.Authorizer = granted{grants: c.Allow, group: k.resource.Group, namespace: request.Namespace}
+	request.Authorizer = casefile.Granted{Grants: c.Allow, Group: k.Resource.Group, Namespace: request.Namespace}
 	return &trial{c: c, of: k, request: request}, err
 }

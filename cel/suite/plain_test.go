@@ -1,6 +1,7 @@
-package suite
+package suite_test
 
 import (
+	"bytes"
 	"os"
 	"strings"
 	"testing"
@@ -8,6 +9,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/manifestcheck"
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 // plainFolder returns testdata/plain as the folder p, with one text replaced in its files.
@@ -32,13 +37,13 @@ func plainFolder(t *testing.T, old, replacement string) fstest.MapFS {
 	return files
 }
 
-func runFolder(t *testing.T, files fstest.MapFS, o Options) string {
+func runFolder(t *testing.T, files fstest.MapFS, o suite.Options) string {
 	t.Helper()
-	targets, err := Find(files, nil)
+	targets, err := suite.Find(files, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	report, err := Run(t.Context(), files, targets, o)
+	report, err := suite.Run(t.Context(), files, targets, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +51,7 @@ func runFolder(t *testing.T, files fstest.MapFS, o Options) string {
 }
 
 func TestPlainManifests(t *testing.T) {
-	same(t, runFolder(t, plainFolder(t, "", ""), Options{Coverage: true, Mutate: true}), `ok     queues.example.com  2 cases
+	ruletest.WantText(t, runFolder(t, plainFolder(t, "", ""), suite.Options{Coverage: true, Mutate: true}), `ok     queues.example.com  2 cases
 ok     queues.example.com  6 cases
 ok     replica-limit  11 cases
 coverage: 100.0%, 12 of 12 outcomes of 6 conditions
@@ -61,7 +66,7 @@ func TestGapsInCasesOfPlainManifests(t *testing.T) {
 		"- {name: equal":              "p/queues.yaml:30:21: survived: compare self.min <= self.max -> <",
 		"- {name: a new legacy queue": "p/queues.yaml:26:47: never false: self != 'legacy'",
 	} {
-		if got := runFolder(t, plainFolder(t, removed, "#"), Options{Coverage: true, Mutate: true}); !strings.Contains(got, want) {
+		if got := runFolder(t, plainFolder(t, removed, "#"), suite.Options{Coverage: true, Mutate: true}); !strings.Contains(got, want) {
 			t.Errorf("without %s: want %q in:\n%s", removed, want, got)
 		}
 	}
@@ -79,14 +84,14 @@ func TestMistakesWithPlainManifests(t *testing.T) {
 		{"new: {spec: {replicas: 2}}", "new: {spec: {replica: 2}}", `unknown field "spec.replica"`},
 		{"self.min <= self.max\n", "self.min <= self.most\n", "undefined field 'most'"},
 	} {
-		if got := runFolder(t, plainFolder(t, tt.old, tt.replacement), Options{}); !strings.Contains(got, tt.want) {
+		if got := runFolder(t, plainFolder(t, tt.old, tt.replacement), suite.Options{}); !strings.Contains(got, tt.want) {
 			t.Errorf("with %q: want %q in:\n%s", tt.replacement, tt.want, got)
 		}
 	}
 }
 
 func TestPolicyOfAConnection(t *testing.T) {
-	same(t, runFolder(t, fstest.MapFS{
+	ruletest.WantText(t, runFolder(t, fstest.MapFS{
 		"exec.yaml": {Data: []byte(`
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -100,15 +105,15 @@ defaults: {operation: CONNECT, subresource: exec, new: {kind: PodExecOptions, tt
 cases:
 - {name: refused, namespaceLabels: {debug: "off"}, expect: deny, message: No shells.}
 - {name: allowed, namespaceLabels: {debug: "on"}, expect: allow}`)},
-	}, Options{}), "ok     no-shell  2 cases\n2 passed, 0 failed\n")
+	}, suite.Options{}), "ok     no-shell  2 cases\n2 passed, 0 failed\n")
 }
 
 func TestRuleFileForQuorateNeedsNoCRD(t *testing.T) {
-	same(t, runFolder(t, fstest.MapFS{
+	ruletest.WantText(t, runFolder(t, fstest.MapFS{
 		"odd.yaml": {Data: []byte(`{id: odd, doc: Odd sizes., resource: etcds, expression: self.spec.replicas % 2 == 1, message: Even. (odd),
   reason: FieldValueInvalid, fieldPath: .spec.replicas, layers: [crd, webhook, vap], binds: everyone}`)},
 		"odd_test.yaml": {Data: []byte("{rule: odd, cases: [{name: two, new: {spec: {replicas: 2}}, expect: deny, message: Even. (odd)}]}")},
-	}, Options{}), "ok     odd  1 case\n1 passed, 0 failed\n")
+	}, suite.Options{}), "ok     odd  1 case\n1 passed, 0 failed\n")
 }
 
 func TestErrorInAdmissionRuleHasItsPosition(t *testing.T) {
@@ -120,7 +125,7 @@ func TestErrorInAdmissionRuleHasItsPosition(t *testing.T) {
 		}
 		files[name] = &fstest.MapFile{Data: []byte(strings.ReplaceAll(string(data), "facts.lastVerifiedBackup", "facts.lastBackup"))}
 	}
-	same(t, runFolder(t, files, Options{}), "ERROR  recent-backup.yaml:13:19: spec.expression: undefined field 'lastBackup'\n1 error\n0 passed, 0 failed\n")
+	ruletest.WantText(t, runFolder(t, files, suite.Options{}), "ERROR  recent-backup.yaml:13:19: spec.expression: undefined field 'lastBackup'\n1 error\n0 passed, 0 failed\n")
 }
 
 func TestCheck(t *testing.T) {
@@ -159,7 +164,7 @@ func TestCheck(t *testing.T) {
 		{"an empty file", "# nothing", true, "in.yaml: the file has no manifest"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			report, err := Check(t.Context(), files, []Input{{"in.yaml", []byte(tt.input)}}, CheckOptions{Rules: []string{"p", "baseline.yaml"}, Namespace: "shop", Now: time.Now()})
+			report, err := manifestcheck.Check(t.Context(), files, []manifestcheck.Input{{Name: "in.yaml", Data: []byte(tt.input)}}, manifestcheck.CheckOptions{Rules: []string{"p", "baseline.yaml"}, Namespace: "shop", Now: time.Now()})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -184,7 +189,7 @@ func TestCheckRefusesOnlyWhatAClusterWould(t *testing.T) {
 		{"r", "{conditions: [{name: a, expression: 'false'}]}", "for their match conditions: never\nskipped: 0 objects, 1 rule\n2 passed"},
 	} {
 		files["r/policy.yaml"] = &fstest.MapFile{Data: []byte("match: " + tt.match)}
-		report, err := Check(t.Context(), files, []Input{{"in.yaml", []byte(input)}}, CheckOptions{Rules: []string{tt.rules}})
+		report, err := manifestcheck.Check(t.Context(), files, []manifestcheck.Input{{Name: "in.yaml", Data: []byte(input)}}, manifestcheck.CheckOptions{Rules: []string{tt.rules}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -195,10 +200,19 @@ func TestCheckRefusesOnlyWhatAClusterWould(t *testing.T) {
 }
 
 func TestNotesAreInEveryFormat(t *testing.T) {
-	report := &Report{Notes: []Problem{{Kind: KindWarning, Message: "a warning"}, {Kind: KindNotJudged, Message: "a skipped rule"}}}
-	for _, format := range Formats {
+	report := &results.Report{Notes: []results.Problem{{Kind: results.KindWarning, Message: "a warning"}, {Kind: results.KindNotJudged, Message: "a skipped rule"}}}
+	for _, format := range results.Formats {
 		if got := printed(t, report, format); !strings.Contains(got, "a warning") || !strings.Contains(got, "a skipped rule") {
 			t.Errorf("%s:\n%s", format, got)
 		}
 	}
+}
+
+func printed(t *testing.T, r *results.Report, format string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if err := r.Write(&out, format, results.Style{Version: "v1.2.3"}); err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
 }

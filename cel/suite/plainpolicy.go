@@ -19,11 +19,14 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/standin"
 )
 
 // plainPolicy is a ValidatingAdmissionPolicy with the bindings and parameters of its folder.
 type plainPolicy struct {
-	manifest
+	manifestfile.Manifest
 	fsys     fs.FS
 	folder   *Folder
 	policy   *admissionregistrationv1.ValidatingAdmissionPolicy
@@ -32,34 +35,34 @@ type plainPolicy struct {
 	bound    *apiserver.BoundPolicy
 }
 
-func newPlainPolicy(fsys fs.FS, folder *Folder, m manifest) (*plainPolicy, error) {
-	p := &plainPolicy{manifest: m, fsys: fsys, folder: folder, policy: &admissionregistrationv1.ValidatingAdmissionPolicy{}}
-	if err := m.decode(p.policy); err != nil {
+func newPlainPolicy(fsys fs.FS, folder *Folder, m manifestfile.Manifest) (*plainPolicy, error) {
+	p := &plainPolicy{Manifest: m, fsys: fsys, folder: folder, policy: &admissionregistrationv1.ValidatingAdmissionPolicy{}}
+	if err := m.Decode(p.policy); err != nil {
 		return nil, err
 	}
 	var err error
-	if p.bindings, err = bindingsOf(m.name(), folder.library.manifests); err != nil {
+	if p.bindings, err = BindingsOf(m.Name(), folder.Library.Manifests); err != nil {
 		return nil, err
 	}
 	if len(p.bindings) == 0 {
-		p.bindings = append(p.bindings, denyEverywhere())
+		p.bindings = append(p.bindings, DenyEverywhere())
 	}
-	if p.objects, err = folder.library.readByPolicy(folder.library.manifests, p.policy.Spec.ParamKind); err != nil {
+	if p.objects, err = folder.Library.ReadByPolicy(folder.Library.Manifests, p.policy.Spec.ParamKind); err != nil {
 		return nil, err
 	}
 	if p.bound, err = apiserver.NewBoundPolicy(p.policy, p.bindings); err != nil {
-		return nil, m.errorf(nil, "policy %s: %v", m.name(), err)
+		return nil, m.Errorf(nil, "policy %s: %v", m.Name(), err)
 	}
 	return p, nil
 }
 
-func bindingsOf(policy string, manifests []manifest) (bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding, _ error) {
+func BindingsOf(policy string, manifests []manifestfile.Manifest) (bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding, _ error) {
 	for _, m := range manifests {
-		if m.kind() != bindingKind || m.field("spec", "policyName").Value != policy {
+		if m.Kind() != standin.BindingKind || m.Field("spec", "policyName").Value != policy {
 			continue
 		}
 		binding := &admissionregistrationv1.ValidatingAdmissionPolicyBinding{}
-		if err := m.decode(binding); err != nil {
+		if err := m.Decode(binding); err != nil {
 			return nil, err
 		}
 		bindings = append(bindings, binding)
@@ -67,8 +70,8 @@ func bindingsOf(policy string, manifests []manifest) (bindings []*admissionregis
 	return bindings, nil
 }
 
-// denyEverywhere stands in for a missing binding. A library of policies leaves the bindings to its users.
-func denyEverywhere() *admissionregistrationv1.ValidatingAdmissionPolicyBinding {
+// DenyEverywhere stands in for a missing binding. A library of policies leaves the bindings to its users.
+func DenyEverywhere() *admissionregistrationv1.ValidatingAdmissionPolicyBinding {
 	return &admissionregistrationv1.ValidatingAdmissionPolicyBinding{Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{
 		ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny},
 		ParamRef:          &admissionregistrationv1.ParamRef{Selector: &metav1.LabelSelector{}, ParameterNotFoundAction: new(admissionregistrationv1.DenyAction)},
@@ -77,14 +80,14 @@ func denyEverywhere() *admissionregistrationv1.ValidatingAdmissionPolicyBinding 
 
 func (*plainPolicy) layer() cel.Layer { return cel.LayerVAP }
 
-func (p *plainPolicy) prepare(written *Case) (*trial, error) {
+func (p *plainPolicy) prepare(written *casefile.Case) (*trial, error) {
 	k, err := p.kindOf(written)
 	if err != nil {
 		return nil, err
 	}
 	c := *written
-	c.Raw = c.Raw || k.structural == nil // Only the API server knows how it completes such objects.
-	if c.Operation == connect {
+	c.Raw = c.Raw || k.Structural == nil // Only the API server knows how it completes such objects.
+	if c.Operation == casefile.Connect {
 		c.Old = nil
 	}
 	t, err := p.folder.newTrial(k, &c)
@@ -92,31 +95,31 @@ func (p *plainPolicy) prepare(written *Case) (*trial, error) {
 		return nil, err
 	}
 	r := t.request
-	r.Object, r.OldObject = decodedInCase(k, r.Object, written.Raw), decodedInCase(k, r.OldObject, written.Raw)
+	r.Object, r.OldObject = casefile.DecodedInCase(k, r.Object, written.Raw), casefile.DecodedInCase(k, r.OldObject, written.Raw)
 	// The options of a connection and the object of another subresource, such as an Eviction, are never stored.
-	if !written.Raw && c.Operation != connect && slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
-		k.setServerMetadata(r)
+	if !written.Raw && c.Operation != casefile.Connect && slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
+		k.SetServerMetadata(r)
 	}
-	if c.Subresource == cel.Scale && len(k.replicasPath) > 0 {
-		r.Object, r.OldObject = scaleOf(r.Object, k.replicasPath), scaleOf(r.OldObject, k.replicasPath)
+	if c.Subresource == cel.Scale && len(k.ReplicasPath) > 0 {
+		r.Object, r.OldObject = scaleOf(r.Object, k.ReplicasPath), scaleOf(r.OldObject, k.ReplicasPath)
 	}
-	if k.resource.GroupResource() == (schema.GroupResource{Resource: "namespaces"}) {
+	if k.Resource.GroupResource() == (schema.GroupResource{Resource: "namespaces"}) {
 		r.Namespace = r.Name
 	}
-	t.input = apiserver.PolicyInput{Request: r, Resource: k.resource}
+	t.input = apiserver.PolicyInput{Request: r, Resource: k.Resource}
 	t.input.Objects, err = p.withParams(written)
 	return t, err
 }
 
 // kindOf finds the kind of a case's objects. What the objects and the case's resource leave open
 // is taken from the policy's first resource rule.
-func (p *plainPolicy) kindOf(c *Case) (*kind, error) {
+func (p *plainPolicy) kindOf(c *casefile.Case) (*standin.Kind, error) {
 	rule := p.policy.Spec.MatchConstraints.ResourceRules[0]
 	first := func(names []string) string { return append(slices.Clone(names), "*")[0] }
 	version := schema.GroupVersion{Group: first(rule.APIGroups), Version: strings.TrimSuffix(first(rule.APIVersions), "*")}
 	plural, _, _ := strings.Cut(first(rule.Resources), "/")
-	name := cmp.Or(text(c.New["kind"]), text(c.Old["kind"]))
-	objectVersion, _ := schema.ParseGroupVersion(cmp.Or(text(c.New["apiVersion"]), text(c.Old["apiVersion"])))
+	name := cmp.Or(manifestfile.Text(c.New["kind"]), manifestfile.Text(c.Old["kind"]))
+	objectVersion, _ := schema.ParseGroupVersion(cmp.Or(manifestfile.Text(c.New["apiVersion"]), manifestfile.Text(c.Old["apiVersion"])))
 	switch {
 	case strings.Contains(c.Resource, "/"):
 		version, _ = schema.ParseGroupVersion(path.Dir(c.Resource))
@@ -132,23 +135,23 @@ func (p *plainPolicy) kindOf(c *Case) (*kind, error) {
 	if name != "" && c.Resource == "" && !isOther {
 		lookup = name
 	}
-	k, err := p.folder.library.kindOf(version, lookup)
+	k, err := p.folder.Library.KindOf(version, lookup)
 	if k == nil && err == nil && version.Version == "" {
-		k, err = p.folder.library.kindOf(schema.GroupVersion{Group: version.Group, Version: "v1"}, lookup)
+		k, err = p.folder.Library.KindOf(schema.GroupVersion{Group: version.Group, Version: "v1"}, lookup)
 	}
 	switch {
 	case err != nil:
 		return nil, err
-	case k != nil && isOther && name != k.name:
-		return &kind{apiVersion: k.apiVersion, name: name, resource: k.resource, namespaced: k.namespaced}, nil
+	case k != nil && isOther && name != k.Name:
+		return &standin.Kind{APIVersion: k.APIVersion, Name: name, Resource: k.Resource, Namespaced: k.Namespaced}, nil
 	case k != nil:
 		return k, nil
 	case name == "" || objectVersion.Empty():
-		return nil, c.source.errorf(c.At, "the kind of the object is not known; set its apiVersion and kind, or add its CRD")
+		return nil, c.Source.Errorf(c.At, "the kind of the object is not known; set its apiVersion and kind, or add its CRD")
 	}
-	k = guessKind(objectVersion.WithKind(name), p.folder.library.namedResources(objectVersion.Group))
+	k = standin.GuessKind(objectVersion.WithKind(name), p.folder.Library.NamedResources(objectVersion.Group))
 	if c.Resource != "" {
-		k.resource.Resource = plural
+		k.Resource.Resource = plural
 	}
 	return k, nil
 }
@@ -158,7 +161,7 @@ func scaleOf(parent map[string]any, replicasPath []string) map[string]any {
 	if parent == nil {
 		return nil
 	}
-	namespace, name := identity(parent, nil)
+	namespace, name := standin.Identity(parent, nil)
 	spec := map[string]any{}
 	if replicas, _, _ := unstructured.NestedInt64(parent, replicasPath...); replicas != 0 { // A Scale omits 0.
 		spec["replicas"] = replicas
@@ -168,29 +171,29 @@ func scaleOf(parent map[string]any, replicasPath []string) map[string]any {
 
 // withParams replaces the folder's parameters. A parameter gets the kind that the policy reads, and
 // the name and labels that the first binding looks for, unless it has its own.
-func (p *plainPolicy) withParams(c *Case) (objects []map[string]any, err error) {
+func (p *plainPolicy) withParams(c *casefile.Case) (objects []map[string]any, err error) {
 	named := p.policy.Spec.ParamKind
 	if c.Params == nil || named == nil {
 		return p.objects, nil
 	}
 	gvk := schema.FromAPIVersionAndKind(named.APIVersion, named.Kind)
-	k, err := p.folder.library.kindOf(gvk.GroupVersion(), gvk.Kind)
-	k = cmp.Or(k, guessKind(gvk, nil))
+	k, err := p.folder.Library.KindOf(gvk.GroupVersion(), gvk.Kind)
+	k = cmp.Or(k, standin.GuessKind(gvk, nil))
 	objects = slices.DeleteFunc(slices.Clone(p.objects), func(o map[string]any) bool { return o["kind"] == named.Kind })
 	for i, param := range c.Params {
-		u := unstructured.Unstructured{Object: k.complete(param, "", c.Raw)}
+		u := unstructured.Unstructured{Object: k.Complete(param, "", c.Raw)}
 		if u.GetKind() == named.Kind {
-			for _, f := range k.check(u.Object, nil, c.Raw) {
-				err = errors.Join(err, c.source.errorf(c.source.at(append([]string{"params", strconv.Itoa(i)}, f.path...)...), "params[%d]: %s", i, f.problem))
+			for _, f := range k.Check(u.Object, nil, c.Raw) {
+				err = errors.Join(err, c.Source.Errorf(c.Source.At(append([]string{"params", strconv.Itoa(i)}, f.Path...)...), "params[%d]: %s", i, f.Problem))
 			}
 		}
 		if ref := p.bindings[0].Spec.ParamRef; ref != nil {
-			u.SetName(cmp.Or(u.GetName(), ref.Name, sampleName))
+			u.SetName(cmp.Or(u.GetName(), ref.Name, casefile.SampleName))
 			if ref.Selector != nil && u.GetLabels() == nil {
 				u.SetLabels(ref.Selector.MatchLabels)
 			}
 		}
-		objects = append(objects, withNamespaceOf(param, decodedInCase(k, u.Object, c.Raw)))
+		objects = append(objects, standin.WithNamespaceOf(param, casefile.DecodedInCase(k, u.Object, c.Raw)))
 	}
 	return objects, err
 }
@@ -228,8 +231,8 @@ func (p *plainPolicy) expression(list string, i int, text string, set func(*poli
 		return apiserver.NewBoundPolicy(changed, p.bindings, options...)
 	}
 	return &expression{
-		id: fmt.Sprintf("%s %s[%d]", p.name(), list, i), text: text,
-		place: newPlacerAt(p.fsys, p.file, p.field("spec", list, strconv.Itoa(i), "expression")),
+		id: fmt.Sprintf("%s %s[%d]", p.Name(), list, i), text: text,
+		place: manifestfile.NewPlacerAt(p.fsys, p.File, p.Field("spec", list, strconv.Itoa(i), "expression")),
 		watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
 			bound, err := compile(text, observer)
 			return func(ctx context.Context, t *trial) (bool, error) {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -48,10 +49,10 @@ func ReadPolicy(fsys fs.FS, dir string) (Policy, error) {
 }
 
 // readPolicy reads policy.yaml; a folder without one has the defaults.
-func readPolicy(fsys fs.FS, dir string) (Policy, source, error) {
+func readPolicy(fsys fs.FS, dir string) (Policy, manifestfile.Source, error) {
 	name := yamlfile.SettingsOf(fsys, dir)
 	policy := Policy{CRDs: defaultCRDs}
-	src := source{file: name}
+	src := manifestfile.Source{File: name}
 	data, err := fs.ReadFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return policy, src, nil
@@ -63,12 +64,12 @@ func readPolicy(fsys fs.FS, dir string) (Policy, source, error) {
 	if err := yamlfile.DecodeStrict(name, data, &policy); err != nil {
 		return policy, src, err
 	}
-	src.own = yamlfile.First(data)
+	src.Own = yamlfile.First(data)
 	if policy.CRDs == nil {
 		policy.CRDs = defaultCRDs
 	}
 	if policy.Version != "" && policy.Version != policyVersion {
-		return policy, src, src.errorf(src.at("version"), "version: %q is unknown; must be %s", policy.Version, policyVersion)
+		return policy, src, src.Errorf(src.At("version"), "version: %q is unknown; must be %s", policy.Version, policyVersion)
 	}
 	return policy, src, nil
 }

@@ -3,6 +3,8 @@ package suite
 import (
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cel/suite/casefile"
 )
 
 func TestPrepareProblems(t *testing.T) {
@@ -35,7 +37,7 @@ func TestPrepareProblems(t *testing.T) {
 			if !strings.Contains(text, "expect") {
 				text += "  expect: allow\n"
 			}
-			file, err := parseFile(nil, "f.yaml", []byte(text))
+			file, err := casefile.ParseFile(nil, "f.yaml", []byte(text))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -11,81 +11,84 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/results"
+	"github.com/quorate/quorate/cel/suite/standin"
 )
 
-// reporter adds the problems and warnings of files to a report.
-type reporter struct {
-	fsys   fs.FS
-	report *Report
+// Reporter adds the problems and warnings of files to a report.
+type Reporter struct {
+	FS     fs.FS
+	Report *results.Report
 }
 
-func (r *reporter) problems(file string, err error) {
-	for _, one := range flatten(err) {
-		at, message := positionOf(one, Position{File: file})
+func (r *Reporter) Problems(file string, err error) {
+	for _, one := range manifestfile.Flatten(err) {
+		at, message := manifestfile.PositionOf(one, manifestfile.Position{File: file})
 		if at.Line == 0 {
-			at = locate(r.fsys, at, message)
+			at = manifestfile.Locate(r.FS, at, message)
 		}
-		p := Problem{Kind: KindFile, At: at, Message: message}
-		if !slices.Contains(r.report.Problems, p) { // defaults are in many cases
-			r.report.Problems = append(r.report.Problems, p)
+		p := results.Problem{Kind: results.KindFile, At: at, Message: message}
+		if !slices.Contains(r.Report.Problems, p) { // defaults are in many cases
+			r.Report.Problems = append(r.Report.Problems, p)
 		}
 	}
 }
 
-func (r *reporter) warn(at Position, message string) {
-	if p := (Problem{Kind: KindWarning, At: at, Message: message}); !slices.Contains(r.report.Notes, p) {
-		r.report.Notes = append(r.report.Notes, p)
+func (r *Reporter) Warn(at manifestfile.Position, message string) {
+	if p := (results.Problem{Kind: results.KindWarning, At: at, Message: message}); !slices.Contains(r.Report.Notes, p) {
+		r.Report.Notes = append(r.Report.Notes, p)
 	}
 }
 
-// review reports what a cluster would refuse in the manifests that define rules, and returns those
+// Review reports what a cluster would refuse in the manifests that define rules, and returns those
 // that cannot be used. A rule that costs too much can be evaluated, and an older cluster may accept
 // it, so that is an error only in a CRD that is being tested.
-func (r *reporter) review(l *library, manifests []manifest, isTested func(manifest) bool) (unusable []manifest) {
+func (r *Reporter) Review(l *standin.Library, manifests []manifestfile.Manifest, isTested func(manifestfile.Manifest) bool) (unusable []manifestfile.Manifest) {
 	for _, m := range manifests {
-		isDefinition := slices.Contains([]string{crdKind, policyKind, bindingKind}, m.kind())
-		if !isDefinition && !slices.Contains([]string{admissionv1.GroupName, apiextensionsv1.GroupName, v1alpha1.Group}, m.group()) {
+		isDefinition := slices.Contains([]string{standin.CRDKind, standin.PolicyKind, standin.BindingKind}, m.Kind())
+		if !isDefinition && !slices.Contains([]string{admissionv1.GroupName, apiextensionsv1.GroupName, v1alpha1.Group}, m.Group()) {
 			continue
 		}
-		k, err := l.resolve(m)
-		var faults []fault
+		k, err := l.Resolve(m)
+		var faults []manifestfile.Fault
 		switch {
 		case err != nil, !isDefinition:
-		case k.builtIn == nil:
-			err = m.errorf([]string{"apiVersion"}, "apiVersion: %s has no kind %s", m.apiVersion(), m.kind())
+		case k.BuiltIn == nil:
+			err = m.Errorf([]string{"apiVersion"}, "apiVersion: %s has no kind %s", m.APIVersion(), m.Kind())
 		default:
-			_, faults, err = k.read(m)
+			_, faults, err = k.Read(m)
 		}
-		for _, f := range only(faults, tooCostly) {
+		for _, f := range manifestfile.Only(faults, manifestfile.TooCostly) {
 			if isTested(m) {
-				r.problems(m.file, m.faultsOf([]fault{f}))
+				r.Problems(m.File, m.FaultsOf([]manifestfile.Fault{f}))
 			} else {
-				r.warn(m.source().at(f.path...), f.problem)
+				r.Warn(m.Source().At(f.Path...), f.Problem)
 			}
 		}
-		if err = errors.Join(err, m.faultsOf(slices.DeleteFunc(faults, ofClass(tooCostly)))); err != nil {
-			r.problems(m.file, err)
+		if err = errors.Join(err, m.FaultsOf(slices.DeleteFunc(faults, manifestfile.OfClass(manifestfile.TooCostly)))); err != nil {
+			r.Problems(m.File, err)
 			unusable = append(unusable, m)
 		} else {
-			r.warnOfNoEffect(l, m)
+			r.WarnOfNoEffect(l, m)
 		}
 	}
 	return unusable
 }
 
-// warnOfNoEffect reports a policy or a binding that a cluster accepts, but that cannot apply.
-func (r *reporter) warnOfNoEffect(l *library, m manifest) {
-	match := map[string]string{policyKind: "matchConstraints", bindingKind: "matchResources"}[m.kind()]
-	if l.lacksPolicy(m) {
-		r.warn(m.source().at("spec", "policyName"), fmt.Sprintf("spec.policyName: no file has the policy %q, so this binding has no effect", m.field("spec", "policyName").Value))
+// WarnOfNoEffect reports a policy or a binding that a cluster accepts, but that cannot apply.
+func (r *Reporter) WarnOfNoEffect(l *standin.Library, m manifestfile.Manifest) {
+	match := map[string]string{standin.PolicyKind: "matchConstraints", standin.BindingKind: "matchResources"}[m.Kind()]
+	if l.LacksPolicy(m) {
+		r.Warn(m.Source().At("spec", "policyName"), fmt.Sprintf("spec.policyName: no file has the policy %q, so this binding has no effect", m.Field("spec", "policyName").Value))
 	}
-	for i, node := range m.field("spec", match, "resourceRules").Content {
-		rule := manifest{m.file, node}
-		for j, resource := range rule.field("resources").Content {
-			if name, _, _ := strings.Cut(resource.Value, "/"); l.matchesNothing(rule.values("apiGroups"), rule.values("apiVersions"), name) {
-				r.warn(m.source().position(resource),
+	for i, node := range m.Field("spec", match, "resourceRules").Content {
+		rule := manifestfile.Manifest{File: m.File, Node: node}
+		for j, resource := range rule.Field("resources").Content {
+			if name, _, _ := strings.Cut(resource.Value, "/"); l.MatchesNothing(rule.Values("apiGroups"), rule.Values("apiVersions"), name) {
+				r.Warn(m.Source().Position(resource),
 					fmt.Sprintf("spec.%s.resourceRules[%d].resources[%d]: %q matches nothing in these API groups and versions; %s",
-						match, i, j, name, l.hintFor(name)))
+						match, i, j, name, l.HintFor(name)))
 			}
 		}
 	}

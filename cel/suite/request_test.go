@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/standin"
 )
 
 func sampleFolder(t *testing.T) *Folder {
@@ -17,10 +19,10 @@ func sampleFolder(t *testing.T) *Folder {
 }
 
 // one parses a file of one case.
-func one(t *testing.T, body string) *Case {
+func one(t *testing.T, body string) *casefile.Case {
 	t.Helper()
 	text := "rule: r\ncases:\n- name: x\n  expect: allow\n" + body
-	file, err := parseFile(nil, "f.yaml", []byte(text))
+	file, err := casefile.ParseFile(nil, "f.yaml", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,13 +86,13 @@ func TestRequestsAreThoseOfAnAPIServer(t *testing.T) {
 	k := sampleFolder(t).kinds["widgets"]
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r, err := newRequest(k, one(t, test.body), "widgets")
+			r, err := casefile.NewRequest(k, one(t, test.body), "widgets")
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, field := range []string{"uid", "creationTimestamp", "resourceVersion", "generation"} {
-				delete(metadataOf(r.Object), field)
-				delete(metadataOf(r.OldObject), field)
+				delete(standin.MetadataOf(r.Object), field)
+				delete(standin.MetadataOf(r.OldObject), field)
 			}
 			if !reflect.DeepEqual(r.Object, test.object) {
 				t.Errorf("object: got %v, want %v", r.Object, test.object)
@@ -107,7 +109,7 @@ func TestRequestsAreThoseOfAnAPIServer(t *testing.T) {
 
 func TestNameIsGenerated(t *testing.T) {
 	k := sampleFolder(t).kinds["widgets"]
-	r, err := newRequest(k, one(t, "  new: {metadata: {generateName: w-}, spec: {}}\n"), "widgets")
+	r, err := casefile.NewRequest(k, one(t, "  new: {metadata: {generateName: w-}, spec: {}}\n"), "widgets")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +160,7 @@ func TestRequestProblems(t *testing.T) {
 	k := sampleFolder(t).kinds["widgets"]
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, err := newRequest(k, one(t, test.body), "widgets")
+			_, err := casefile.NewRequest(k, one(t, test.body), "widgets")
 			if err == nil || err.Error() != test.want {
 				t.Errorf("got\n%v\nwant\n%s", err, test.want)
 			}

@@ -11,6 +11,9 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/apiserver"
+	"github.com/quorate/quorate/cel/suite/casefile"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/suite/results"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -27,27 +30,27 @@ type Options struct {
 
 // Run judges the cases of the targets. What is wrong with rules or cases is in
 // the report; an error means that the context ended.
-func Run(ctx context.Context, fsys fs.FS, targets []Target, o Options) (*Report, error) {
+func Run(ctx context.Context, fsys fs.FS, targets []Target, o Options) (*results.Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(string, ...any) {}
 	}
-	report := &Report{Cases: []CaseResult{}}
+	report := &results.Report{Cases: []results.CaseResult{}}
 	for _, target := range targets {
-		r := runner{reporter: reporter{fsys: fsys, report: report}, target: target, options: o}
+		r := runner{Reporter: Reporter{FS: fsys, Report: report}, target: target, options: o}
 		if err := r.run(ctx); err != nil {
 			return nil, fmt.Errorf("test %s: %w", target.Dir, err)
 		}
 	}
 	if len(report.Cases) == 0 && len(report.Problems) == 0 {
-		report.Problems = append(report.Problems, Problem{Kind: KindNoCase, Message: "no test case was run"})
+		report.Problems = append(report.Problems, results.Problem{Kind: results.KindNoCase, Message: "no test case was run"})
 	}
-	report.summarize()
+	report.Summarize()
 	return report, nil
 }
 
 // runner judges one folder.
 type runner struct {
-	reporter
+	Reporter
 	target  Target
 	options Options
 
@@ -60,34 +63,34 @@ type runner struct {
 func (r *runner) run(ctx context.Context) error {
 	r.options.Progress("compiling the rules in %s", r.target.Dir)
 	var err error
-	if r.folder, err = LoadFolder(r.fsys, r.target.Dir); err != nil {
-		r.problems(r.target.Dir, err)
+	if r.folder, err = LoadFolder(r.FS, r.target.Dir); err != nil {
+		r.Problems(r.target.Dir, err)
 		return nil
 	}
 	if r.bench, err = newBench(r.folder); err != nil {
-		r.problems(r.target.Dir, err)
+		r.Problems(r.target.Dir, err)
 		return nil
 	}
 	if err := apiserver.CheckCosts(r.folder.Catalogue, r.folder.CRDs); err != nil {
-		r.problems(r.target.Dir, err)
+		r.Problems(r.target.Dir, err)
 	}
 	for _, p := range r.folder.Problems {
 		if r.selected(p.At.File) {
-			r.report.Problems = append(r.report.Problems, p)
+			r.Report.Problems = append(r.Report.Problems, p)
 		}
 	}
 	if r.options.Mutate {
 		r.checkEquivalents()
 	}
 	for _, rule := range r.folder.Catalogue.Rules {
-		if err := r.runRule(ctx, r.bench, rule, placersOf(r.fsys, rule.File)); err != nil {
+		if err := r.runRule(ctx, r.bench, rule, manifestfile.PlacersOf(r.FS, rule.File)); err != nil {
 			return err
 		}
 	}
 	if err := r.measureShared(ctx); err != nil {
 		return err
 	}
-	for _, own := range r.folder.own {
+	for _, own := range r.folder.Own {
 		if err := r.runOwnRule(ctx, own); err != nil {
 			return err
 		}
@@ -95,9 +98,9 @@ func (r *runner) run(ctx context.Context) error {
 	return r.runPlain(ctx)
 }
 
-func (r *runner) runOwnRule(ctx context.Context, own *ownRule) error {
-	if err := own.errorsOf(r.fsys, own.unknownZones); err != nil {
-		r.problems(own.file, err)
+func (r *runner) runOwnRule(ctx context.Context, own *OwnRule) error {
+	if err := own.errorsOf(r.FS, own.UnknownZones); err != nil {
+		r.Problems(own.File, err)
 		return nil
 	}
 	alone, err := OwnRuleFolder(own.rule)
@@ -106,11 +109,11 @@ func (r *runner) runOwnRule(ctx context.Context, own *ownRule) error {
 		b, err = newBench(alone)
 	}
 	if err != nil {
-		r.problems(own.file, err)
+		r.Problems(own.File, err)
 		return nil
 	}
-	return r.runRule(ctx, b, own.rule, func(path ...string) *placer {
-		return newPlacerAt(r.fsys, own.file, own.field(append([]string{"spec"}, path...)...))
+	return r.runRule(ctx, b, own.rule, func(path ...string) *manifestfile.Placer {
+		return manifestfile.NewPlacerAt(r.FS, own.File, own.Field(append([]string{"spec"}, path...)...))
 	})
 }
 
@@ -118,18 +121,18 @@ func (r *runner) selected(file string) bool {
 	return r.target.Files == nil || slices.Contains(r.target.Files, file)
 }
 
-func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place placers) error {
+func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place manifestfile.Placers) error {
 	files := r.filesOf(rule)
 	if len(files) == 0 {
 		return nil
 	}
 	if err := b.folder.checkResources(rule); err != nil {
-		r.problems(rule.File, err)
+		r.Problems(rule.File, err)
 		return nil
 	}
 	w, err := newWatcher(engineExpression(rule, b.whole, place("expression"), ruleOutcome))
 	if err != nil {
-		r.problems(rule.File, fmt.Errorf("rule %s: %w", rule.ID, err))
+		r.Problems(rule.File, fmt.Errorf("rule %s: %w", rule.ID, err))
 		return nil
 	}
 	var trials []*trial
@@ -139,18 +142,18 @@ func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place pl
 		}
 		t, err := b.prepare(rule, c)
 		if err != nil {
-			r.problems(c.At.File, err)
+			r.Problems(c.At.File, err)
 			continue
 		}
-		if c.expectsInvalid() {
-			r.report.Cases = append(r.report.Cases, judgeInvalid(ctx, rule.ID, t))
+		if c.ExpectsInvalid() {
+			r.Report.Cases = append(r.Report.Cases, judgeInvalid(ctx, rule.ID, t))
 			continue
 		}
 		result, err := b.judge(ctx, t, w)
 		if err != nil {
 			return err
 		}
-		r.report.Cases = append(r.report.Cases, result)
+		r.Report.Cases = append(r.Report.Cases, result)
 		trials = append(trials, t)
 	}
 	if len(trials) > 0 {
@@ -172,7 +175,7 @@ func (r *runner) measureShared(ctx context.Context) error {
 	if shared == nil {
 		return nil
 	}
-	place := placersOf(r.fsys, shared.File)
+	place := manifestfile.PlacersOf(r.FS, shared.File)
 	for i, v := range shared.Variables {
 		trials := slices.DeleteFunc(slices.Clone(r.sharing), func(t *trial) bool { return !slices.Contains(t.rule.DecidingVariables(), v) })
 		if len(trials) == 0 {
@@ -189,8 +192,8 @@ func (r *runner) measureShared(ctx context.Context) error {
 
 // filesOf gives the rule's case files that were asked for. A rule that has none
 // at all is a problem wherever the whole folder was asked for.
-func (r *runner) filesOf(rule *cel.Rule) []*File {
-	var files []*File
+func (r *runner) filesOf(rule *cel.Rule) []*casefile.File {
+	var files []*casefile.File
 	has := false
 	for _, f := range r.folder.Files {
 		if f.Kind == "" && f.Rule == rule.ID {
@@ -200,13 +203,13 @@ func (r *runner) filesOf(rule *cel.Rule) []*File {
 			}
 		}
 	}
-	unreadable := slices.ContainsFunc(r.folder.Problems, func(p Problem) bool {
-		return p.At.File == caseFileOf(r.fsys, rule.File)
+	unreadable := slices.ContainsFunc(r.folder.Problems, func(p results.Problem) bool {
+		return p.At.File == caseFileOf(r.FS, rule.File)
 	})
 	if !has && !unreadable && r.target.Files == nil {
-		r.report.Problems = append(r.report.Problems, Problem{
-			Kind: KindNoCase, Rule: rule.ID, At: Position{File: rule.File, Line: 1, Column: 1},
-			Message: fmt.Sprintf("rule %s has no test case; add %s", rule.ID, caseFileOf(r.fsys, rule.File)),
+		r.Report.Problems = append(r.Report.Problems, results.Problem{
+			Kind: results.KindNoCase, Rule: rule.ID, At: manifestfile.Position{File: rule.File, Line: 1, Column: 1},
+			Message: fmt.Sprintf("rule %s has no test case; add %s", rule.ID, caseFileOf(r.FS, rule.File)),
 		})
 	}
 	return files
@@ -214,7 +217,7 @@ func (r *runner) filesOf(rule *cel.Rule) []*File {
 
 func (r *runner) measure(ctx context.Context, w *watcher, trials []*trial) error {
 	if r.options.Coverage {
-		r.report.Coverage = append(r.report.Coverage, w.coverage())
+		r.Report.Coverage = append(r.Report.Coverage, w.coverage())
 	}
 	if !r.options.Mutate {
 		return nil
@@ -225,12 +228,12 @@ func (r *runner) measure(ctx context.Context, w *watcher, trials []*trial) error
 		return err
 	}
 	r.applyProofs(&mutation)
-	r.report.Mutation = append(r.report.Mutation, mutation)
+	r.Report.Mutation = append(r.Report.Mutation, mutation)
 	return nil
 }
 
-func cases(files []*File) []*Case {
-	var all []*Case
+func cases(files []*casefile.File) []*casefile.Case {
+	var all []*casefile.Case
 	for _, f := range files {
 		all = append(all, f.Cases...)
 	}

@@ -3,6 +3,8 @@ package suite
 import (
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
 const widgetMessage = "replicas cannot be lowered while the widget is busy; wait for status.phase Idle (no-shrink)"
@@ -13,7 +15,7 @@ const paintWarning = "WARN   widgets/paint-approved.yaml:7:27: expression: live.
 
 func TestSampleIsComplete(t *testing.T) {
 	report := runSample(t, nil, Options{Coverage: true, Mutate: true})
-	same(t, printed(t, report, "table"), `ok     no-shrink  13 cases
+	ruletest.WantText(t, printed(t, report, "table"), `ok     no-shrink  13 cases
 ok     paint-approved  7 cases
 `+paintWarning+`coverage: 100.0%, 22 of 22 outcomes of 11 conditions
 mutation: 100.0%, 47 of 47 mutants killed, 0 survived, 0 equivalent; 0 invalid
@@ -125,7 +127,7 @@ func TestMissingLeafAndSurvivor(t *testing.T) {
 	report := runSample(t, map[string]string{
 		"paint-approved_test.yaml": edited(t, "paint-approved_test.yaml", "- name: no palette\n  live: {palette: null}\n  expect: deny\n", ""),
 	}, Options{Coverage: true, Mutate: true})
-	same(t, printed(t, report, "table"), `ok     no-shrink  13 cases
+	ruletest.WantText(t, printed(t, report, "table"), `ok     no-shrink  13 cases
 ok     paint-approved  6 cases
 `+paintWarning+`COVER  paint-approved  5 conditions, 90.0% covered
   widgets/paint-approved.yaml:7:3: never false: live.palette != null
@@ -142,6 +144,6 @@ mutation: 97.9%, 46 of 47 mutants killed, 1 survived, 0 equivalent; 0 invalid
 func TestReportsAreReproducible(t *testing.T) {
 	first := printed(t, runSample(t, nil, Options{Coverage: true, Mutate: true}), "json")
 	for range 3 {
-		same(t, printed(t, runSample(t, nil, Options{Coverage: true, Mutate: true}), "json"), first)
+		ruletest.WantText(t, printed(t, runSample(t, nil, Options{Coverage: true, Mutate: true}), "json"), first)
 	}
 }

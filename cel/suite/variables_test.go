@@ -6,6 +6,7 @@ import (
 	"testing/fstest"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/suite/syntax"
 )
 
 const ruleWithVariables = `apiVersion: quorate.dev/v1alpha1
@@ -80,7 +81,7 @@ func TestStatusIsSeenThroughVariables(t *testing.T) {
 		"oldSelf.status.known": false, "oldSelf.spec": false,
 	} {
 		rule := &cel.Rule{Expression: "variables.v.phase != ''", Variables: []cel.Variable{{Name: "v", Expression: variable}}}
-		if got := readsOfRule(rule).statusBeyond([]string{"known"}); got != want {
+		if got := syntax.ReadsOfRule(rule).StatusBeyond([]string{"known"}); got != want {
 			t.Errorf("with the variable %s, the rule reads an unknown status: %t, want %t", variable, got, want)
 		}
 	}

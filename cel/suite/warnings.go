@@ -5,23 +5,24 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/lint"
+	"github.com/quorate/quorate/cel/suite/manifestfile"
 )
 
-// place returns where a problem of an AdmissionRule is in its file.
-func (o *ownRule) place(fsys fs.FS, p cel.RuleProblem) Position {
+// Place returns where a problem of an AdmissionRule is in its file.
+func (o *OwnRule) Place(fsys fs.FS, p cel.RuleProblem) manifestfile.Position {
 	if p.Line == 0 {
-		return o.source().at(splitPath(p.Field)...)
+		return o.Source().At(manifestfile.SplitPath(p.Field)...)
 	}
-	return newPlacerAt(fsys, o.file, o.field(splitPath(p.Field)...)).position(p.Line, p.Column)
+	return manifestfile.NewPlacerAt(fsys, o.File, o.Field(manifestfile.SplitPath(p.Field)...)).Position(p.Line, p.Column)
 }
 
 // warnOfRule also takes a rule file. Nothing refuses an unknown zone there.
-func (r *runner) warnOfRule(f *Folder, rule *cel.Rule, place placers) {
+func (r *runner) warnOfRule(f *Folder, rule *cel.Rule, place manifestfile.Placers) {
 	prefix := ""
 	if rule.Own != nil {
 		prefix = "spec."
 	}
 	for _, p := range append(lint.Warnings(rule, f.Catalogue.Group, f.CRDs), rule.UnknownZones()...) {
-		r.warn(place(splitPath(p.Field)...).position(p.Line, p.Column), prefix+p.Field+": "+p.Message)
+		r.Warn(place(manifestfile.SplitPath(p.Field)...).Position(p.Line, p.Column), prefix+p.Field+": "+p.Message)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/results"
 )
 
 const widgets = "../../cel/suite/testdata/widgets"
@@ -108,7 +108,7 @@ func TestPolicyTestOutput(t *testing.T) {
 		"table": "ok     no-shrink", "json": "{\n", "yaml": "cases:\n", "junit": "<?xml ", "sarif": "{\n  \"$schema\"",
 		"github": "::warning file=",
 	}
-	for _, format := range suite.Formats {
+	for _, format := range results.Formats {
 		if got := quorate("policy", "test", widgets, "-o", format); got.code != 0 || !strings.HasPrefix(got.stdout, beginnings[format]) {
 			t.Errorf("%s: got %d\n%s", format, got.code, got.stdout)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/manifestcheck"
 )
 
 const ordersEtcd = "apiVersion: quorate.dev/v1alpha1\nkind: Etcd\nmetadata: {name: orders}\nspec:\n  replicas: 3\n"
@@ -114,7 +115,7 @@ func TestHelmOutputNamesItsTemplates(t *testing.T) {
 	const source = "---\n# Source: shop/templates/%s.yaml\n%s"
 	piped := fmt.Sprintf(source, "empty", "") + fmt.Sprintf(source, "web", configMap) + "---\n{apiVersion: v1, kind: Pod, spec: 1}\n" +
 		fmt.Sprintf(source, "web", with(webDeployment, "9", "x"))
-	report, err := suite.Check(t.Context(), suite.HostFS{}, suite.Input{Name: "-", Data: []byte(piped)}.ByTemplate(), suite.CheckOptions{})
+	report, err := manifestcheck.Check(t.Context(), suite.HostFS{}, manifestcheck.Input{Name: "-", Data: []byte(piped)}.ByTemplate(), manifestcheck.CheckOptions{})
 	check(t, err)
 	var got []string
 	for _, c := range report.Cases {

@@ -16,6 +16,8 @@ import (
 	"k8s.io/apiserver/pkg/authentication/user"
 
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/manifestcheck"
+	"github.com/quorate/quorate/cel/suite/results"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/base/screen"
 )
@@ -40,7 +42,7 @@ Exit codes: 0 nothing was refused, 1 a manifest was refused, a file is invalid o
 
 // checkFlags are the flags of policy check.
 type checkFlags struct {
-	suite.CheckOptions
+	manifestcheck.CheckOptions
 	old, namespaceLabels, groups []string
 	user, now, output            string
 	verbose                      bool
@@ -57,19 +59,19 @@ func newCheckCommand() *cobra.Command {
   helm template ./chart | quorate policy check --strict --rules policies -o github -`,
 		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			if err := cli.CheckOutput(f.output, suite.Formats); err != nil {
+			if err := cli.CheckOutput(f.output, results.Formats); err != nil {
 				return err
 			}
 			inputs, err := f.complete(cmd.InOrStdin(), paths)
 			if err != nil {
 				return cli.UsageError(err)
 			}
-			report, err := suite.Check(cmd.Context(), suite.HostFS{}, inputs, f.CheckOptions)
+			report, err := manifestcheck.Check(cmd.Context(), suite.HostFS{}, inputs, f.CheckOptions)
 			if err != nil {
 				return err
 			}
 			out := screen.Bare(cmd.OutOrStdout())
-			if err := report.Write(out, f.output, suite.Style{Color: colorful(out), Verbose: f.verbose, Version: cmd.Root().Version}); err != nil {
+			if err := report.Write(out, f.output, results.Style{Color: colorful(out), Verbose: f.verbose, Version: cmd.Root().Version}); err != nil {
 				return err
 			}
 			if s := report.Summary; report.Failed() {
@@ -90,12 +92,12 @@ func newCheckCommand() *cobra.Command {
 	addNowFlag(cmd, &f.now, "the current time")
 	flags.BoolVar(&f.AllowDuplicateKeys, "allow-duplicate-keys", false, "use the last value of a repeated key in a manifest, and warn")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also list the manifests that passed, and all skipped rules")
-	cli.AddOutputFlag(cmd, &f.output, suite.Formats)
+	cli.AddOutputFlag(cmd, &f.output, results.Formats)
 	return cmd
 }
 
 // complete fills in the options, and returns the files to check.
-func (f *checkFlags) complete(stdin io.Reader, paths []string) (inputs []suite.Input, err error) {
+func (f *checkFlags) complete(stdin io.Reader, paths []string) (inputs []manifestcheck.Input, err error) {
 	if f.Now, err = parseNow(f.now); err != nil {
 		return nil, err
 	}
@@ -147,7 +149,7 @@ func impersonated(name string, groups []string) *authenticationv1.UserInfo {
 }
 
 // read also records the subdirectories that no path covers.
-func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []suite.Input, _ error) {
+func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []manifestcheck.Input, _ error) {
 	var unread []string
 	for _, path := range paths {
 		if path == "-" {
@@ -155,10 +157,10 @@ func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []suite.Input
 			if err != nil {
 				return nil, fmt.Errorf("read standard input: %w", err)
 			}
-			inputs = append(inputs, suite.Input{Name: "standard input", Data: data}.ByTemplate()...)
+			inputs = append(inputs, manifestcheck.Input{Name: "standard input", Data: data}.ByTemplate()...)
 			continue
 		}
-		files, left, err := suite.ManifestFiles(suite.HostFS{}, filepath.ToSlash(path))
+		files, left, err := manifestcheck.ManifestFiles(suite.HostFS{}, filepath.ToSlash(path))
 		switch {
 		case err != nil:
 			return nil, err
@@ -171,7 +173,7 @@ func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []suite.Input
 			if err != nil {
 				return nil, fmt.Errorf("read the manifests: %w", err)
 			}
-			inputs = append(inputs, suite.Input{Name: file, Data: data})
+			inputs = append(inputs, manifestcheck.Input{Name: file, Data: data})
 		}
 	}
 	f.Unread = append(f.Unread, slices.DeleteFunc(unread, func(dir string) bool {

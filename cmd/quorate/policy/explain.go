@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/casefile"
 	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/admission/userrules"
@@ -68,7 +69,7 @@ func newExplainCommand() *cobra.Command {
 	flags.StringVar(&o.before, "old", "", "file with the object before the change")
 	flags.StringVar(&o.after, "new", "", "file with the object after the change")
 	flags.StringVar(&o.subresource, "subresource", "", "subresource that the request changes: status or scale")
-	flags.StringVar(&o.user, "as", suite.DefaultUser.Username, "name of the requesting user")
+	flags.StringVar(&o.user, "as", casefile.DefaultUser.Username, "name of the requesting user")
 	flags.StringArrayVar(&o.groups, "as-group", nil, "group of the requesting user; can be repeated")
 	flags.StringArrayVar(&o.namespaceLabels, "namespace-labels", nil, "labels of the request's namespace, as KEY=VALUE,...")
 	addNowFlag(cmd, &o.now, "that of the test case, or the current time")
@@ -96,7 +97,7 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 	if err != nil {
 		return err
 	}
-	if err := o.override(cmp.Or(request, &suite.Case{})); err != nil {
+	if err := o.override(cmp.Or(request, &casefile.Case{})); err != nil {
 		return cli.UsageError(err)
 	}
 	rule, group, err := o.findRule(ctx, id)
@@ -119,7 +120,7 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 }
 
 // override applies the flags that also change a test case.
-func (o explainOptions) override(c *suite.Case) (err error) {
+func (o explainOptions) override(c *casefile.Case) (err error) {
 	if c.NamespaceLabels, err = addNamespaceLabels(c.NamespaceLabels, o.namespaceLabels); err == nil && o.now != "" {
 		c.Now, err = parseNow(o.now)
 	}
@@ -197,13 +198,13 @@ func (o explainOptions) check(args []string) error {
 }
 
 // request gives the request, if one is asked for, and the rule's ID.
-func (o explainOptions) request(args []string) (request *suite.Case, id string, err error) {
+func (o explainOptions) request(args []string) (request *casefile.Case, id string, err error) {
 	if len(args) > 0 {
 		id = args[0]
 	}
 	switch {
 	case o.caseFile != "":
-		file, err := suite.ReadFile(suite.HostFS{}, o.caseFile)
+		file, err := casefile.ReadFile(suite.HostFS{}, o.caseFile)
 		if err != nil {
 			return nil, "", err
 		}
@@ -218,7 +219,7 @@ func (o explainOptions) request(args []string) (request *suite.Case, id string, 
 	return request, id, err
 }
 
-func (o explainOptions) objects() (*suite.Case, error) {
+func (o explainOptions) objects() (*casefile.Case, error) {
 	before, err := readObject(o.before)
 	if err != nil {
 		return nil, err
@@ -231,7 +232,7 @@ func (o explainOptions) objects() (*suite.Case, error) {
 	if named == "" {
 		named = o.before
 	}
-	c := suite.ObjectsCase(named, before, after)
+	c := casefile.ObjectsCase(named, before, after)
 	c.Subresource = o.subresource
 	c.User = *impersonated(o.user, o.groups)
 	c.Now = time.Now()
@@ -256,7 +257,7 @@ func readObject(name string) (map[string]any, error) {
 
 // explainRequest judges by the folder's CRDs, or by those that this binary
 // carries along with its rules.
-func explainRequest(ctx context.Context, dir string, rule *cel.Rule, c *suite.Case) (*suite.Explained, error) {
+func explainRequest(ctx context.Context, dir string, rule *cel.Rule, c *casefile.Case) (*suite.Explained, error) {
 	if rule.Own != nil {
 		alone, err := suite.OwnRuleFolder(rule)
 		if err != nil {

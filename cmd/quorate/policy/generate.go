@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/cel/apiserver"
 	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/standin"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/base/format"
 )
@@ -78,7 +79,7 @@ func runGenerate(progress io.Writer, dir string, o generateOptions) error {
 	}
 	var crdFiles map[string][]byte
 	if o.crds != "" {
-		crds, err := suite.ReadCRDs(suite.HostFS{}, o.crds, []string{"*.yaml", "*.yml", "*.json"})
+		crds, err := standin.ReadCRDs(suite.HostFS{}, o.crds, []string{"*.yaml", "*.yml", "*.json"})
 		if err != nil {
 			return err
 		}

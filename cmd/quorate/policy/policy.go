@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/manifestcheck"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/admission/builtin"
 )
@@ -90,7 +91,7 @@ func loadListedRules(pattern string) (all *cel.Catalogue, _ error) {
 	if pattern == EmbeddedRules {
 		return builtin.Load()
 	}
-	dirs, err := suite.RuleDirectories(suite.HostFS{}, filepath.ToSlash(pattern))
+	dirs, err := manifestcheck.RuleDirectories(suite.HostFS{}, filepath.ToSlash(pattern))
 	if err != nil {
 		return nil, err
 	}

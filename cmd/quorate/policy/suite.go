@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/results"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/base/screen"
 )
@@ -61,7 +62,7 @@ func newTestCommand() *cobra.Command {
 	flags.BoolVarP(&o.verbose, "verbose", "v", false, "also list what passed")
 	flags.Float64Var(&o.minCoverage, "min-coverage", 100, "minimum percentage of condition outcomes (true and false) that the cases must cover")
 	flags.Float64Var(&o.minMutation, "min-mutation", 100, "minimum percentage of mutants that must be killed or declared equivalent")
-	cli.AddOutputFlag(cmd, &o.output, suite.Formats)
+	cli.AddOutputFlag(cmd, &o.output, results.Formats)
 	return cmd
 }
 
@@ -85,7 +86,7 @@ func runTest(cmd *cobra.Command, paths []string, o testOptions) error {
 		return err
 	}
 	out := screen.Bare(cmd.OutOrStdout()) // rules are the person's own files, and the report has colours
-	style := suite.Style{Color: colorful(out), Verbose: o.verbose, Version: cmd.Root().Version}
+	style := results.Style{Color: colorful(out), Verbose: o.verbose, Version: cmd.Root().Version}
 	if err := report.Write(out, o.output, style); err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func runTest(cmd *cobra.Command, paths []string, o testOptions) error {
 
 func (o testOptions) options() (suite.Options, error) {
 	options := suite.Options{Coverage: o.coverage, Mutate: o.mutate}
-	if err := cli.CheckOutput(o.output, suite.Formats); err != nil {
+	if err := cli.CheckOutput(o.output, results.Formats); err != nil {
 		return options, err
 	}
 	if o.only == "" {
@@ -113,7 +114,7 @@ func (o testOptions) options() (suite.Options, error) {
 
 // judge gives the run's result. The share of equivalents is that of whole
 // folders: of a single rule it says nothing.
-func (o testOptions) judge(report *suite.Report, targets []suite.Target) error {
+func (o testOptions) judge(report *results.Report, targets []suite.Target) error {
 	s := report.Summary
 	partial := slices.ContainsFunc(targets, func(t suite.Target) bool { return t.Files != nil })
 	switch {
@@ -125,7 +126,7 @@ func (o testOptions) judge(report *suite.Report, targets []suite.Target) error {
 		return &cli.ExitError{Code: cli.ExitThreshold, Err: fmt.Errorf("mutation is %.1f%%, below %.1f%%", s.Mutation.Percent, o.minMutation)}
 	case s.Mutation.TooManyEquivalents() && !partial:
 		return &cli.ExitError{Code: cli.ExitThreshold, Err: fmt.Errorf("%d of %d mutants are declared equivalent, more than %.0f%%",
-			s.Mutation.Equivalent, s.Mutation.Mutants, suite.MaxEquivalent)}
+			s.Mutation.Equivalent, s.Mutation.Mutants, results.MaxEquivalent)}
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/manifestcheck"
 	"github.com/quorate/quorate/test/harness/manual"
 )
 
@@ -24,8 +24,8 @@ func TestManualPassesStrictCheck(t *testing.T) {
 			}
 			data, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": manifests})
 			must(t, err)
-			inputs := []suite.Input{{Name: fmt.Sprintf("%s, block %d", page.Path, i+1), Data: data}}
-			report, err := suite.Check(t.Context(), fstest.MapFS{}, inputs, suite.CheckOptions{Strict: true, Now: time.Now()})
+			inputs := []manifestcheck.Input{{Name: fmt.Sprintf("%s, block %d", page.Path, i+1), Data: data}}
+			report, err := manifestcheck.Check(t.Context(), fstest.MapFS{}, inputs, manifestcheck.CheckOptions{Strict: true, Now: time.Now()})
 			must(t, err)
 			if passed += report.Summary.Passed; report.Failed() {
 				t.Errorf("%+v\n%+v", report.Problems, report.Cases)

@@ -23,7 +23,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cel/suite/results"
 )
 
 const checkRules = "testdata/check/rules.yaml"
@@ -142,7 +142,7 @@ func runCheck(t *testing.T, rules string, f *family, withOld bool) map[int]strin
 	command := exec.CommandContext(t.Context(), shared.Binary, args...)
 	command.Dir = dir
 	out, err := command.Output()
-	var report suite.Report
+	var report results.Report
 	if json.Unmarshal(out, &report) != nil || (err != nil) != report.Failed() {
 		t.Fatalf("policy check: %v: %s", err, out)
 	}
