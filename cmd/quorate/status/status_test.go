@@ -188,6 +188,21 @@ func TestRequestsGrowOnlyWithThePages(t *testing.T) {
 	}
 }
 
+func TestDeletedEtcdIsListedWhileItHasABackup(t *testing.T) {
+	b, second := dailyBackup(), dailyBackup()
+	second.Name = "second"
+	set(&b.Status.Conditions, "Ready", "False", v1alpha1.ReasonClusterNotFound, "The Etcd does not exist.")
+	a := serving(b, second, healthyEtcd("carts"))
+	if output := a.run(t, 0, "-A"); strings.Count(output, " Etcd ") != 2 {
+		t.Errorf("want two Etcds:\n%s", output)
+	}
+	expect(t, a.run(t, 0, "-A"), "orders Etcd Absent - 10 min 1 problem: Backup daily is failing")
+	expect(t, a.run(t, 0, "orders"), "Quorum: The Etcd does not exist", "the last 10 min", "!carts")
+	expect(t, a.run(t, 0, "carts"), "!orders")
+	a.refusals = map[string]int{"etcds": http.StatusForbidden}
+	expect(t, a.run(t, 0, "-A"), "!orders")
+}
+
 func TestNames(t *testing.T) {
 	a := serving(healthyEtcd("orders"), &v1alpha1.TalosCluster{ObjectMeta: named("orders")})
 	expect(t, a.run(t, 0, "orders"), "Etcd shop/orders", "TalosCluster shop/orders")

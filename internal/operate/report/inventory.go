@@ -128,6 +128,16 @@ func (in *Inventory) Summaries() (all []*Summary) {
 	for i := range in.Etcds.Items {
 		all = append(all, SummarizeEtcd(&in.Etcds.Items[i], in))
 	}
+	isListed := map[client.ObjectKey]bool{}
+	for _, e := range in.Etcds.Items {
+		isListed[client.ObjectKeyFromObject(&e)] = true
+	}
+	for _, b := range in.EtcdBackups.Items {
+		key := client.ObjectKey{Namespace: b.Namespace, Name: b.Spec.EtcdRef.Name}
+		if !isListed[key] && in.denied[&in.Etcds] == nil && cmp.Or(in.Name, key.Name) == key.Name {
+			all, isListed[key] = append(all, in.SummarizeAbsent(key)), true
+		}
+	}
 	for _, f := range in.ByCluster() {
 		all = append(all, SummarizeTalos(f))
 	}

@@ -69,6 +69,16 @@ func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 	return c.listProblems(in.Installation)
 }
 
+// SummarizeAbsent describes an Etcd that does not exist by the backups that name it.
+func (in *Inventory) SummarizeAbsent(key client.ObjectKey) *Summary {
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
+	c := summarize(e, nil, nil)
+	c.State, c.Quorate = State{Off, "Absent"}, metav1.ConditionFalse
+	c.Why = "The Etcd does not exist, but a backup names it. If the Etcd was deleted, its PVCs may remain."
+	c.addBackups(in.backupsOf(e), false)
+	return c.listProblems(in.Installation)
+}
+
 func describeOperation(op *v1alpha1.EtcdOperation) string {
 	what := "A restore"
 	switch op.Spec.Kind {

@@ -109,6 +109,19 @@ func TestInvalidInputKeepsItsForm(t *testing.T) {
 	s.send(asHTML, comparePath, same, http.StatusForbidden, "secrets", `value="/p"`)
 }
 
+func TestDeletedEtcdHasAPageWhileItHasABackup(t *testing.T) {
+	const path = "/etcds/shop/orders"
+	s := newShop(t)
+	must(t, s.kube.Delete(t.Context(), &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "orders"}}))
+	s.send(asHTML, "/", nil, http.StatusOK, path, "Absent")
+	if page, _ := s.send(asHTML, path, nil, http.StatusOK, "The Etcd does not exist"); strings.Contains(page, "/scale") {
+		t.Errorf("the page offers a change:\n%s", page)
+	}
+	s.send(asJSON, path, nil, http.StatusNotFound)
+	must(t, s.kube.Delete(t.Context(), s.backup))
+	s.send(asHTML, path, nil, http.StatusNotFound)
+}
+
 func TestPageOmitsExceptionsForOtherNames(t *testing.T) {
 	s := newShop(t)
 	rule := &v1alpha1.AdmissionRule{ObjectMeta: metav1.ObjectMeta{Name: "no-fridays"}}

@@ -32,6 +32,8 @@ type details struct {
 	Exceptions []report.Exception
 	// ActivityDetail explains the activity. RestorePath is the page of the Talos restore that is in progress.
 	ActivityDetail, RestorePath string
+	// IsAbsent is set for an Etcd of which only backups are left. The page then offers no change.
+	IsAbsent bool
 	// CanRecover is set for an Etcd that has lost its quorum, unless its recovery needs options that only the command line has.
 	CanRecover bool
 	// SaveCommand writes the latest state of an external cluster to a file.

@@ -20,12 +20,21 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	defer cancel()
 	e := &v1alpha1.Etcd{}
-	if err := s.kube.Get(ctx, keyOf(r), e); err != nil {
-		return nil, err
+	notFound := s.kube.Get(ctx, keyOf(r), e)
+	if client.IgnoreNotFound(notFound) != nil {
+		return nil, notFound
 	}
 	in := report.Inventory{Installation: s.Installation}
-	if err := in.Read(ctx, s.kube, e.Namespace, &in.EtcdBackups, &in.EtcdOperations); err != nil {
+	if err := in.Read(ctx, s.kube, keyOf(r).Namespace, &in.EtcdBackups, &in.EtcdOperations); err != nil {
 		return nil, err
+	}
+	if notFound != nil {
+		d := detailsOf(in.SummarizeAbsent(keyOf(r)))
+		if len(d.Backups) == 0 || wantsData(r) {
+			return nil, notFound
+		}
+		d.IsAbsent, e.Namespace, e.Name = true, d.Namespace, d.Name
+		return s.clusterPage(ctx, d, e), nil
 	}
 	d := detailsOf(report.SummarizeEtcd(e, &in))
 	d.Ledger, d.Facts = e.Status.RemovedMembers, []fact{{"Desired members", fmt.Sprint(ptr.Deref(e.Spec.Replicas, 0))}}
