@@ -259,10 +259,11 @@ func TestOutdatedCRDHoldsAnEtcd(t *testing.T) {
 		return i.Apply(ctx, "{apiVersion: quorate.dev/v1alpha1, kind: Etcd, metadata: {name: new, namespace: default}, "+
 			"spec: {replicas: 1, etcd: {version: 3.6.16}}}")
 	})
-	for _, want := range []string{"The CRDs are outdated", "status.peerTLS\\\""} {
-		await(t, "the manager to log "+want, func(context.Context) error {
-			if !strings.Contains(must(i.Managers()[0].Log()), want) {
-				return errors.New("it has not")
+	// The second refusal shows that a whole reconcile has ended.
+	for text, count := range map[string]int{"The CRDs are outdated": 1, "strict decoding error": 2} {
+		await(t, "the manager to log "+text, func(context.Context) error {
+			if got := strings.Count(must(i.Managers()[0].Log()), text); got < count {
+				return fmt.Errorf("it has %d of %d lines", got, count)
 			}
 			return nil
 		})

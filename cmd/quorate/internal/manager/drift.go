@@ -105,7 +105,7 @@ func (d *driftWatch) compare(ctx context.Context, want *apiextensionsv1.CustomRe
 }
 
 const applyCRDs = "The CRDs are outdated or were changed. Apply those of the manager's release, with helm upgrade or with " +
-	"kubectl apply --server-side -k manifests/crd. Until then, an Etcd whose status needs a missing field is not reconciled. "
+	"kubectl apply -k manifests/crd. Until then, an Etcd whose status needs a missing field is not reconciled. "
 
 // driftOf says what to do and what differs, or is empty. The advice comes first, because an Event's note is cut.
 func driftOf(want, live *apiextensionsv1.CustomResourceDefinition) string {
