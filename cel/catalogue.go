@@ -31,20 +31,6 @@ func (c *Catalogue) Rule(id string) (*Rule, bool) {
 	return nil, false
 }
 
-// WithExpression copies the catalogue with one rule's expression replaced; the
-// other rules are shared. An unknown ID gives an equal copy.
-func (c *Catalogue) WithExpression(id, expression string) *Catalogue {
-	copied := &Catalogue{Group: c.Group, Rules: slices.Clone(c.Rules), Match: c.Match, Shared: c.Shared}
-	for i, r := range copied.Rules {
-		if r.ID == id {
-			changed := *r
-			changed.Expression = expression
-			copied.Rules[i] = &changed
-		}
-	}
-	return copied
-}
-
 // Sort puts the rules into the order that Load gives them.
 func (c *Catalogue) Sort() {
 	slices.SortFunc(c.Rules, func(a, b *Rule) int {

@@ -87,15 +87,6 @@ func TestValidateAcrossRules(t *testing.T) {
 		`rules/c-rule.yaml: live.peers is defined differently in rules/b-rule.yaml`))
 }
 
-func TestWithExpressionCopiesOneRule(t *testing.T) {
-	first, second := aRule(nil), aRule(func(r *cel.Rule) { r.ID = "c-rule" })
-	c := &cel.Catalogue{Group: "g", Rules: []*cel.Rule{first, second}}
-	changed := c.WithExpression("c-rule", "false")
-	if second.Expression != "true" || changed.Rules[1].Expression != "false" || changed.Rules[0] != first || changed.Group != "g" {
-		t.Errorf("%+v, from %+v", changed, c)
-	}
-}
-
 func TestOnlyTheAPIServerBindsTheController(t *testing.T) {
 	for layer, want := range map[cel.Layer]cel.Binding{cel.LayerCRD: cel.BindsEveryone, cel.LayerVAP: cel.BindsEveryone, cel.LayerWebhook: cel.BindsAllButController} {
 		if got := aRule(func(r *cel.Rule) { r.Layers = []cel.Layer{layer} }).EffectiveBinding(); got != want {

@@ -136,11 +136,7 @@ type policyRun struct {
 
 // dispatch calls evaluate for each parameter of each binding that selects the request.
 func (p *policyRun) dispatch(evaluate func(*admissionregistrationv1.ValidatingAdmissionPolicyBinding, runtime.Object, *corev1.Namespace)) (err error) {
-	r := p.in.Request
-	kind := kindOfEither(expr.Object(r.Object), expr.Object(r.OldObject))
-	attributes := admission.NewAttributesRecord(expr.Object(r.Object), expr.Object(r.OldObject), kind, r.Namespace, r.Name, p.in.Resource,
-		r.Subresource, admission.Operation(r.Operation), expr.Object(r.Options), r.DryRun, expr.User(r.User))
-	if p.attributes, err = admission.NewVersionedAttributes(attributes, kind, nil); err != nil {
+	if p.attributes, err = attributesOf(p.in.Request, p.in.Resource); err != nil {
 		return err
 	}
 	namespace, err := p.namespace()

@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
@@ -27,7 +28,7 @@ import (
 // injected, for the estimated cost of their rules. Errors are joined; one about a rule of the
 // catalogue is a *SourceError with its file.
 func CheckCosts(c *cel.Catalogue, injected []*apiextensionsv1.CustomResourceDefinition) error {
-	env := environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion())
+	env := expr.BaseEnvSet()
 	var problems []error
 	for _, crd := range injected {
 		for _, problem := range checkCRD(crd, env) {

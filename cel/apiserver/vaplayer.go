@@ -41,7 +41,7 @@ func NewVAPLayer(c *cel.Catalogue, policies []*admissionregistrationv1.Validatin
 	for _, r := range c.Rules {
 		layer.rules[r.ID] = r
 	}
-	env := environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion())
+	env := expr.BaseEnvSet()
 	for _, p := range policies {
 		if p.Spec.ParamKind != nil {
 			return nil, fmt.Errorf("compile policy %s: policies with parameters are not supported", p.Name)
@@ -72,11 +72,13 @@ func (l *vapLayer) Judge(ctx context.Context, r *cel.Request) cel.Verdict {
 }
 
 func (l *vapLayer) attributes(r *cel.Request) (*admission.VersionedAttributes, error) {
-	options, sent, old := expr.Object(r.Options), expr.Object(r.Object), expr.Object(r.OldObject)
-	kind := kindOfEither(sent, old)
-	attributes := admission.NewAttributesRecord(sent, old, kind, r.Namespace, r.Name,
-		resources.Resolve(r.Resource, schema.GroupVersion{Group: l.group, Version: kind.Version}),
-		r.Subresource, admission.Operation(r.Operation), options, r.DryRun, expr.User(r.User))
+	return attributesOf(r, resources.Resolve(r.Resource, schema.GroupVersion{Group: l.group, Version: kindOf(r).Version}))
+}
+
+func attributesOf(r *cel.Request, resource schema.GroupVersionResource) (*admission.VersionedAttributes, error) {
+	kind := kindOf(r)
+	attributes := admission.NewAttributesRecord(expr.Object(r.Object), expr.Object(r.OldObject), kind, r.Namespace, r.Name, resource,
+		r.Subresource, admission.Operation(r.Operation), expr.Object(r.Options), r.DryRun, expr.User(r.User))
 	versioned, err := admission.NewVersionedAttributes(attributes, kind, nil)
 	if err != nil {
 		return nil, fmt.Errorf("prepare request for policies: %w", err)
@@ -84,8 +86,8 @@ func (l *vapLayer) attributes(r *cel.Request) (*admission.VersionedAttributes, e
 	return versioned, nil
 }
 
-func kindOfEither(objects ...runtime.Object) schema.GroupVersionKind {
-	for _, o := range objects {
+func kindOf(r *cel.Request) schema.GroupVersionKind {
+	for _, o := range []runtime.Object{expr.Object(r.Object), expr.Object(r.OldObject)} {
 		if o != nil {
 			return o.GetObjectKind().GroupVersionKind()
 		}

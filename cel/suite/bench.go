@@ -20,18 +20,13 @@ import (
 	"github.com/quorate/quorate/cel/suite/standin"
 )
 
-// judge is a layer.
-type judge interface {
-	Judge(ctx context.Context, r *cel.Request) cel.Verdict
-}
-
 // bench is where cases are judged: a folder's rules compiled for each layer.
 type bench struct {
 	folder *Folder
 	engine *cel.Engine
 	// whole holds every rule, those too that the webhook does not enforce.
 	whole  *cel.Engine
-	layers map[cel.Layer]judge
+	layers map[cel.Layer]apiserver.Layered
 }
 
 // trial is a case ready to be judged.
@@ -50,7 +45,7 @@ func (t *trial) exempt() bool {
 }
 
 func newBench(f *Folder) (*bench, error) {
-	b := &bench{folder: f, layers: map[cel.Layer]judge{}}
+	b := &bench{folder: f, layers: map[cel.Layer]apiserver.Layered{}}
 	var err error
 	if b.engine, err = cel.New(f.Catalogue, f.CRDs); err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ type plainCRD struct {
 func newPlainCRD(fsys fs.FS, folder *Folder, m manifestfile.Manifest, file *casefile.File) (*plainCRD, error) {
 	whole, problem := standin.DecodeCRD(m.File, m.Node)
 	if problem != nil {
-		return nil, (*yamlfile.SourceError)(problem)
+		return nil, problem
 	}
 	crd := standin.OnlyVersion(whole, file.Version)
 	if crd == nil {

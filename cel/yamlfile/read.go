@@ -16,16 +16,9 @@ import (
 	"github.com/quorate/quorate/internal/base/plaintext"
 )
 
-// Problem is what is wrong at a place of a file. It converts to a cel.SourceError.
-type Problem struct {
-	File         string
-	Line, Column int
-	Problem      string
-}
-
 // At is a problem with a node.
-func At(file string, n *yaml.Node, format string, args ...any) *Problem {
-	return &Problem{file, n.Line, n.Column, fmt.Sprintf(format, args...)}
+func At(file string, n *yaml.Node, format string, args ...any) *SourceError {
+	return &SourceError{file, n.Line, n.Column, fmt.Sprintf(format, args...)}
 }
 
 // Text returns a file's text, with \n at the end of each line.
@@ -35,7 +28,7 @@ var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 // Documents returns those documents of a file in YAML or JSON that have content. Aliases and
 // merge keys are resolved, and each node has its place in the file.
-func Documents(file string, data []byte) (all []*yaml.Node, _ *Problem) {
+func Documents(file string, data []byte) (all []*yaml.Node, _ *SourceError) {
 	text := Text(data)
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
@@ -93,7 +86,7 @@ const unrendered = "the file is a Helm template; render it first, with helm temp
 
 var templateAction = regexp.MustCompile(`^\s*(- +)?([\w./-]+: +)?\{\{`)
 
-func syntax(file string, lines []string, err error) *Problem {
+func syntax(file string, lines []string, err error) *SourceError {
 	if i := slices.IndexFunc(lines, templateAction.MatchString); i >= 0 {
 		return atLine(file, lines, i+1, unrendered)
 	}
@@ -106,10 +99,10 @@ func syntax(file string, lines []string, err error) *Problem {
 }
 
 // atLine is a problem where the text of a line begins.
-func atLine(file string, lines []string, line int, problem string) *Problem {
+func atLine(file string, lines []string, line int, problem string) *SourceError {
 	column := 1
 	if line <= len(lines) {
 		column += len(lines[line-1]) - len(strings.TrimLeft(lines[line-1], " \t"))
 	}
-	return &Problem{file, line, column, problem}
+	return &SourceError{file, line, column, problem}
 }

@@ -15,7 +15,7 @@ type resolver struct {
 	left int
 	// within are the nodes that are being copied.
 	within  []*yaml.Node
-	problem *Problem
+	problem *SourceError
 }
 
 func (r *resolver) resolve(n *yaml.Node) *yaml.Node {

@@ -45,11 +45,11 @@ func singleDocument(file string, data []byte) (*yaml.Node, error) {
 	all, problem := Documents(file, data)
 	switch {
 	case problem != nil:
-		return nil, (*SourceError)(problem)
+		return nil, problem
 	case len(all) == 0:
 		return nil, &SourceError{File: file, Line: 1, Column: 1, Problem: "the file is empty"}
 	case len(all) > 1:
-		return nil, (*SourceError)(At(file, all[1], "found a second YAML document; the file must contain only one"))
+		return nil, At(file, all[1], "found a second YAML document; the file must contain only one")
 	}
 	return all[0], nil
 }
@@ -60,9 +60,7 @@ type strictDecoder struct {
 }
 
 func (d *strictDecoder) problem(n *yaml.Node, format string, args ...any) {
-	d.problems = append(d.problems, &SourceError{
-		File: d.file, Line: n.Line, Column: n.Column, Problem: fmt.Sprintf(format, args...),
-	})
+	d.problems = append(d.problems, At(d.file, n, format, args...))
 }
 
 // decode stores n in v; at names the place within the document, for messages.

@@ -79,7 +79,7 @@ type looseFile struct {
 	Cases    []map[string]any `json:"cases"`
 }
 
-// ReadFile reads a case file. Problems are joined, each a *cel.SourceError.
+// ReadFile reads a case file. Problems are joined, each a *yamlfile.SourceError.
 func ReadFile(fsys fs.FS, name string) (*File, error) {
 	data, err := fs.ReadFile(fsys, name)
 	if err != nil {

@@ -51,7 +51,7 @@ func TestCaseFileProblems(t *testing.T) {
 			}
 			var source *yamlfile.SourceError
 			if !errors.As(err, &source) {
-				t.Errorf("%T is no *cel.SourceError", err)
+				t.Errorf("%T is no *yamlfile.SourceError", err)
 			}
 		})
 	}

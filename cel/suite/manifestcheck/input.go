@@ -91,7 +91,7 @@ func (c *checker) readInputs(inputs []Input) (all []manifestfile.Manifest) {
 		found := manifestfile.FlattenLists(in.Name, documents)
 		switch {
 		case problem != nil:
-			c.Problems(in.Name, (*yamlfile.SourceError)(problem))
+			c.Problems(in.Name, problem)
 		case len(documents) == 0: // That is all that a pipe shows of a command that has failed.
 			c.Problems(in.Name, &yamlfile.SourceError{File: in.Name, Problem: "the file has no manifest"})
 		case len(found) == 0:

@@ -72,7 +72,7 @@ func (c *checker) readOld() objectSet {
 	for _, in := range c.Old {
 		documents, problem := yamlfile.Documents(in.Name, in.Data)
 		if problem != nil {
-			c.Problems(in.Name, (*yamlfile.SourceError)(problem))
+			c.Problems(in.Name, problem)
 		}
 		isEmpty = isEmpty && problem == nil && !slices.ContainsFunc(documents, func(n *yaml.Node) bool { return !manifestfile.Manifest{File: in.Name, Node: n}.IsKustomization() })
 		for _, m := range manifestfile.FlattenLists(in.Name, documents) {

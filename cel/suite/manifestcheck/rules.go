@@ -68,7 +68,7 @@ func (c *checker) addBuiltInRules() error {
 
 // covers reports whether a rule is for the request's resource and operation.
 func covers(rule *cel.Rule, r *cel.Request) bool {
-	return slices.Contains(rule.AppliesTo(), r.Resource) && slices.Contains(rule.RunsOn(), r.Operation) && slices.Contains(rule.RunsFor(), cel.Main) &&
+	return slices.Contains(rule.AppliesTo(), r.Resource) && rule.Covers(r.Operation, cel.Main) &&
 		!(r.Operation == cel.Create && rule.In(cel.LayerCRD) && rule.Mentions("oldSelf"))
 }
 

@@ -35,7 +35,7 @@ func ReadManifests(fsys fs.FS, file string) ([]Manifest, error) {
 func ParseManifests(file string, data []byte) ([]Manifest, error) {
 	documents, problem := yamlfile.Documents(file, data)
 	if problem != nil {
-		return nil, (*yamlfile.SourceError)(problem)
+		return nil, problem
 	}
 	return FlattenLists(file, documents), nil
 }
@@ -107,7 +107,7 @@ func (m Manifest) Errorf(path []string, format string, args ...any) error {
 // Object decodes with kubectl's library, so that each value means what it does to kubectl.
 func (m Manifest) Object() (object map[string]any, _ error) {
 	if key := yamlfile.Twice(m.Node); key != nil {
-		return nil, (*yamlfile.SourceError)(yamlfile.At(m.File, key, "duplicate field %q; remove one", key.Value))
+		return nil, yamlfile.At(m.File, key, "duplicate field %q; remove one", key.Value)
 	}
 	text, err := yaml.Marshal(Writable(m.Node))
 	if err == nil {

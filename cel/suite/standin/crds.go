@@ -62,14 +62,14 @@ func readCRDFile(fsys fs.FS, file string) (crds []*apiextensionsv1.CustomResourc
 		}
 		crd, problem := DecodeCRD(file, m.Node)
 		if problem != nil {
-			return nil, (*yamlfile.SourceError)(problem)
+			return nil, problem
 		}
 		crds = append(crds, crd)
 	}
 	return crds, nil
 }
 
-func DecodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefinition, *yamlfile.Problem) {
+func DecodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefinition, *yamlfile.SourceError) {
 	if key := yamlfile.Twice(n); key != nil {
 		return nil, yamlfile.At(file, key, "duplicate field %q; remove one", key.Value)
 	}

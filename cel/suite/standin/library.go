@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/cel/suite/manifestfile"
-	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -69,7 +68,7 @@ func (l *Library) crdOf(version schema.GroupVersion, name string) (*apiextension
 		if m.Field("spec", "group").Value == version.Group && (m.Field("spec", "names", "kind").Value == name || m.Field("spec", "names", "plural").Value == name) {
 			crd, problem := DecodeCRD(m.File, m.Node)
 			if problem != nil {
-				return nil, (*yamlfile.SourceError)(problem)
+				return nil, problem
 			}
 			return OnlyVersion(crd, version.Version), nil
 		}
