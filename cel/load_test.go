@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/diff"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/internal/testing/ruletest"
 )
@@ -69,7 +70,7 @@ func TestLoadSortsRulesAndLeavesOtherFilesOut(t *testing.T) {
 	if _, ok := c.Rule("missing"); ok {
 		t.Error("a rule that is not there was found")
 	}
-	if err := c.Validate(); err != nil {
+	if err := lint.Validate(c); err != nil {
 		t.Error(err)
 	}
 }

@@ -77,17 +77,6 @@ func (r *Rule) UsesOf(expression string) (all []expr.Use) {
 	return all
 }
 
-// variableProblem says what is wrong with the name of the variable at an index, or is empty.
-func (r *Rule) variableProblem(i int) string {
-	switch name := r.Variables[i].Name; {
-	case !expr.IsIdentifier(name) || len(expr.References(expr.Variables+"."+name)) == 0: // A keyword such as "in" does not parse.
-		return fmt.Sprintf("%q must be a CEL identifier, such as healthyVoters", name)
-	case slices.ContainsFunc(r.Variables[:i], func(v Variable) bool { return v.Name == name }):
-		return fmt.Sprintf("an earlier variable is also called %s", name)
-	}
-	return ""
-}
-
 // UndefinedVariable returns the first reference to a variable that is not one of those defined, with
 // its position. CEL itself would report only that the word variables is undeclared.
 func UndefinedVariable(expression string, defined []Variable) (_ RuleProblem, ok bool) {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/cel/apiserver"
 	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/internal/expr"
+	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/internal/testing/ruletest"
 )
 
@@ -83,7 +84,7 @@ func TestInvalidVariables(t *testing.T) {
 		"expression has the wrong type: want bool, got int":             ruletest.RuleWithVariables("r", "variables.a", "a: 1"),
 	} {
 		catalogue := ruletest.WidgetRules(rule)
-		err := catalogue.Validate()
+		err := lint.Validate(catalogue)
 		if err == nil {
 			_, err = cel.New(catalogue, []*apiextensionsv1.CustomResourceDefinition{ruletest.WidgetCRD(t)})
 		}

@@ -1,4 +1,5 @@
-// Package lint finds the mistakes in a rule before a request does: wrong types, excessive cost, and reads of fields that can be absent.
+// Package lint finds the mistakes in a rule before a request does: invalid fields, wrong types, excessive cost, and reads of
+// fields that can be absent.
 package lint
 
 import (
@@ -38,7 +39,7 @@ type RuleChecker struct {
 // wrong types in the expressions, and limits their estimated cost as the API server does for a CRD rule.
 func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
 	r := cel.OwnRule(a)
-	problems := c.BuiltIn.ValidateOwn(r)
+	problems := validateOwn(c.BuiltIn, r)
 	if len(problems) > 0 {
 		return problems
 	}

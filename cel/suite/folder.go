@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/generate"
+	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/cel/resources"
 	"github.com/quorate/quorate/cel/suite/casefile"
 	"github.com/quorate/quorate/cel/suite/manifestfile"
@@ -77,7 +78,7 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 		}
 		f.Catalogue = &cel.Catalogue{Group: cel.DefaultGroup}
 	}
-	if err := f.Catalogue.Validate(); err != nil {
+	if err := lint.Validate(f.Catalogue); err != nil {
 		return nil, err
 	}
 	if crds == nil && needsCRDs(f.Catalogue) {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/lint"
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cel/suite/manifestcheck"
@@ -82,7 +83,7 @@ func LoadRules(dir string) (*cel.Catalogue, error) {
 	if err != nil {
 		return nil, err
 	}
-	return catalogue, catalogue.Validate()
+	return catalogue, lint.Validate(catalogue)
 }
 
 // loadListedRules is LoadRules, but the embedded rules include those for components, and a

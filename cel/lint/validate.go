@@ -1,4 +1,4 @@
-package cel
+package lint
 
 import (
 	"errors"
@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/resources"
 	"github.com/quorate/quorate/cel/yamlfile"
@@ -26,12 +28,12 @@ var (
 
 // Validate checks what can be told from the rule files alone: names, texts, and
 // that each layer can do what the rule asks of it. Expressions are compiled by
-// New. All problems are joined, each with its file.
-func (c *Catalogue) Validate() error {
+// cel.New. All problems are joined, each with its file.
+func Validate(c *cel.Catalogue) error {
 	var problems []error
-	seen := map[string]*Rule{}
+	seen := map[string]*cel.Rule{}
 	for _, r := range c.Rules {
-		for _, problem := range r.problems() {
+		for _, problem := range ruleProblems(r) {
 			problems = append(problems, &yamlfile.SourceError{File: r.File, Problem: problem})
 		}
 		if first, ok := seen[r.ID]; ok {
@@ -41,15 +43,15 @@ func (c *Catalogue) Validate() error {
 		}
 		seen[r.ID] = r
 	}
-	return errors.Join(append(problems, c.liveProblems()...)...)
+	return errors.Join(append(problems, liveProblems(c)...)...)
 }
 
 // liveProblems: a live variable means the same thing in all rules of a resource,
 // since it is read once a request.
-func (c *Catalogue) liveProblems() []error {
+func liveProblems(c *cel.Catalogue) []error {
 	type variable struct{ resource, name string }
 	var problems []error
-	first := map[variable]*Rule{}
+	first := map[variable]*cel.Rule{}
 	for _, r := range c.Rules {
 		for _, resource := range r.AppliesTo() {
 			for _, name := range slices.Sorted(maps.Keys(r.Live)) {
@@ -67,8 +69,8 @@ func (c *Catalogue) liveProblems() []error {
 	return problems
 }
 
-func (r *Rule) problems() []string {
-	return slices.Concat(r.nameProblems(), r.variableProblems(), r.textProblems(), r.layerProblems(), r.scopeProblems())
+func ruleProblems(r *cel.Rule) []string {
+	return slices.Concat(nameProblems(r), variableProblems(r), textProblems(r), layerProblems(r), scopeProblems(r))
 }
 
 // checks collects the problems whose condition does not hold.
@@ -88,7 +90,7 @@ func (c *checks) wantResource(field, name string) {
 	c.want(idForm.MatchString(name), "%s %q: must be a lowercase plural resource name", field, name)
 }
 
-func (r *Rule) nameProblems() []string {
+func nameProblems(r *cel.Rule) []string {
 	var c checks
 	name := yamlfile.Stem(path.Base(r.File))
 	c.want(idForm.MatchString(r.ID), "id %q: must be lowercase words separated by dashes", r.ID)
@@ -108,19 +110,19 @@ func (r *Rule) nameProblems() []string {
 	return c
 }
 
-func (r *Rule) variableProblems() []string {
+func variableProblems(r *cel.Rule) []string {
 	var c checks
-	c.want(len(r.Variables) == 0 || !r.In(LayerCRD),
+	c.want(len(r.Variables) == 0 || !r.In(cel.LayerCRD),
 		"variables: a CRD's validation rules cannot have variables; remove the layer crd, or write each value out in the expression")
 	for i, v := range r.Variables {
-		problem := r.variableProblem(i)
+		problem := variableProblem(r, i)
 		c.want(problem == "", "variables[%d].name: %s", i-r.SharedCount(), problem)
 		c.want(strings.TrimSpace(v.Expression) != "", "variables[%d].expression: a CEL expression is required", i-r.SharedCount())
 	}
 	return c
 }
 
-func (r *Rule) textProblems() []string {
+func textProblems(r *cel.Rule) []string {
 	var c checks
 	suffix := "(" + r.ID + ")"
 	said := strings.TrimSuffix(r.Message, " "+suffix)
@@ -141,32 +143,32 @@ func (r *Rule) textProblems() []string {
 // it, so the user would not be told.
 var reasons = []string{"FieldValueInvalid", "FieldValueForbidden", "FieldValueRequired"}
 
-func (r *Rule) layerProblems() []string {
+func layerProblems(r *cel.Rule) []string {
 	var c checks
 	c.want(len(r.Layers) > 0, "layers: must include at least one of crd, webhook, vap")
-	c.want(known(r.Layers, LayerCRD, LayerWebhook, LayerVAP), "layers %v: must be crd, webhook or vap, without duplicates", r.Layers)
-	c.want(r.Binds == BindsEveryone || r.Binds == BindsAllButController,
-		"binds %q: must be %s or %s", r.Binds, BindsEveryone, BindsAllButController)
-	c.want(slices.Contains([]Action{"", ActionDeny, ActionWarn}, r.Action), "action %q: must be %s or %s", r.Action, ActionDeny, ActionWarn)
-	c.want(r.Action != ActionWarn || slices.Equal(r.Layers, []Layer{LayerWebhook}),
+	c.want(known(r.Layers, cel.LayerCRD, cel.LayerWebhook, cel.LayerVAP), "layers %v: must be crd, webhook or vap, without duplicates", r.Layers)
+	c.want(r.Binds == cel.BindsEveryone || r.Binds == cel.BindsAllButController,
+		"binds %q: must be %s or %s", r.Binds, cel.BindsEveryone, cel.BindsAllButController)
+	c.want(slices.Contains([]cel.Action{"", cel.ActionDeny, cel.ActionWarn}, r.Action), "action %q: must be %s or %s", r.Action, cel.ActionDeny, cel.ActionWarn)
+	c.want(r.Action != cel.ActionWarn || slices.Equal(r.Layers, []cel.Layer{cel.LayerWebhook}),
 		"action: only the webhook can return warnings, so it must be the only layer")
-	if r.In(LayerCRD) {
+	if r.In(cel.LayerCRD) {
 		c.want(!resources.IsBuiltIn(r.AppliesTo()[0]), "layers: a built-in resource has no CRD")
-		c.want(r.Binds != BindsAllButController, "binds: must be everyone, because the crd layer cannot exempt the controller")
+		c.want(r.Binds != cel.BindsAllButController, "binds: must be everyone, because the crd layer cannot exempt the controller")
 		c.want(len(r.Subresources) == 0, "subresources: cannot be set for a rule in the crd layer")
-		c.want(slices.Contains(r.RunsOn(), Update) && !slices.Contains(r.RunsOn(), Delete),
+		c.want(slices.Contains(r.RunsOn(), cel.Update) && !slices.Contains(r.RunsOn(), cel.Delete),
 			"operations %v: the crd layer runs on UPDATE, and on CREATE unless the rule mentions oldSelf", r.Operations)
 	}
-	c.want(len(r.Live) == 0 || slices.Equal(r.Layers, []Layer{LayerWebhook}),
+	c.want(len(r.Live) == 0 || slices.Equal(r.Layers, []cel.Layer{cel.LayerWebhook}),
 		"live: only the webhook can read live objects, so it must be the only layer")
 	return c
 }
 
-func (r *Rule) scopeProblems() []string {
+func scopeProblems(r *cel.Rule) []string {
 	var c checks
-	c.want(known(r.Operations, Create, Update, Delete),
+	c.want(known(r.Operations, cel.Create, cel.Update, cel.Delete),
 		"operations %v: must be CREATE, UPDATE or DELETE, without duplicates", r.Operations)
-	c.want(known(r.Subresources, Subresources()...),
+	c.want(known(r.Subresources, cel.Subresources()...),
 		"subresources %q: must be \"\", status, scale or resize, without duplicates", r.Subresources)
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
 		c.want(expr.IsIdentifier(name), "live.%s: must be a CEL identifier", name)
@@ -189,37 +191,19 @@ func known[T comparable](values []T, allowed ...T) bool {
 	return true
 }
 
-// RuleProblem is a reason to refuse an AdmissionRule.
-type RuleProblem struct {
-	// Field is the path of the field, such as spec.expression.
-	Field string
-	// Line and Column are a position within that field's expression. They count from 1, and are
-	// 0 if the problem has no position.
-	Line, Column int
-	Message      string
-}
-
-// Detail returns the message with the position.
-func (p RuleProblem) Detail() string {
-	if p.Line == 0 {
-		return p.Message
-	}
-	return fmt.Sprintf("line %d, column %d: %s", p.Line, p.Column, p.Message)
-}
-
 // maxOwnID keeps the name usable as a label value.
 const maxOwnID = 63
 
-// ValidateOwn is Validate for an AdmissionRule, which must not have the name of one of the catalogue's rules.
-func (c *Catalogue) ValidateOwn(r *Rule) (problems []RuleProblem) {
+// validateOwn is Validate for an AdmissionRule, which must not have the name of one of the catalogue's rules.
+func validateOwn(c *cel.Catalogue, r *cel.Rule) (problems []cel.RuleProblem) {
 	want := func(ok bool, field, message string) {
 		if !ok {
-			problems = append(problems, RuleProblem{Field: field, Message: message})
+			problems = append(problems, cel.RuleProblem{Field: field, Message: message})
 		}
 	}
 	_, taken := c.Rule(r.ID)
 	want(idForm.MatchString(r.ID) && len(r.ID) <= maxOwnID, "metadata.name", "must be lowercase words separated by dashes, and at most 63 characters long")
-	want(!taken && r.ID != EngineRule, "metadata.name", "a built-in rule has this name; choose another")
+	want(!taken && r.ID != cel.EngineRule, "metadata.name", "a built-in rule has this name; choose another")
 	want(oneLine(r.Message) && strings.TrimSpace(r.Own.Message) != "", "spec.message", "must be one line of text")
 	want(strings.HasPrefix(r.FieldPath, ".") && pathForm.MatchString(r.FieldPath[1:]), "spec.fieldPath", "must be a path such as .spec.replicas")
 	if _, err := metav1.LabelSelectorAsSelector(r.Own.NamespaceSelector.LabelSelector()); err != nil {
@@ -230,31 +214,51 @@ func (c *Catalogue) ValidateOwn(r *Rule) (problems []RuleProblem) {
 		want(r.Live[name].Name == "" || r.Live[name].Selector == "", "spec.live."+name, "name and selector cannot both be set")
 	}
 	for i := range r.Variables {
-		problem := r.variableProblem(i)
+		problem := variableProblem(r, i)
 		want(problem == "", fmt.Sprintf("spec.variables[%d].name", i), problem)
 	}
 	// Such a rule would fail on every request, because the object is null.
 	idents := r.UsesOf(r.Expression)
-	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !expr.MentionsFree(idents, expr.Self), "spec.expression", "a DELETE request has no self; use oldSelf")
-	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !expr.MentionsFree(idents, expr.OldSelf), "spec.expression", "a CREATE request has no oldSelf; use self")
+	want(!slices.Equal(r.RunsOn(), []cel.Operation{cel.Delete}) || !expr.MentionsFree(idents, expr.Self), "spec.expression", "a DELETE request has no self; use oldSelf")
+	want(!slices.Equal(r.RunsOn(), []cel.Operation{cel.Create}) || !expr.MentionsFree(idents, expr.OldSelf), "spec.expression", "a CREATE request has no oldSelf; use self")
 	return append(problems, checkExceptions(r)...)
 }
 
-// InSpec changes the fields of a rule file to those of an AdmissionRule.
-func InSpec(problems []RuleProblem) []RuleProblem {
-	for i := range problems {
-		problems[i].Field = "spec." + problems[i].Field
+// variableProblem says what is wrong with the name of the variable at an index, or is empty.
+func variableProblem(r *cel.Rule, i int) string {
+	switch name := r.Variables[i].Name; {
+	case !expr.IsIdentifier(name) || len(expr.References(expr.Variables+"."+name)) == 0: // A keyword such as "in" does not parse.
+		return fmt.Sprintf("%q must be a CEL identifier, such as healthyVoters", name)
+	case slices.ContainsFunc(r.Variables[:i], func(v cel.Variable) bool { return v.Name == name }):
+		return fmt.Sprintf("an earlier variable is also called %s", name)
 	}
-	return problems
+	return ""
 }
 
-// VariableField returns the place of a variable's expression in its rule.
-func VariableField(i int) string { return fmt.Sprintf("variables[%d].expression", i) }
-
-// Field returns the place of the read's expression in its rule.
-func (read LiveRead) Field(name string) string {
-	if read.Name != "" {
-		return "live." + name + ".name"
+// checkExceptions refuses entries that can match nothing, because their author would find that out only when the exception is needed.
+func checkExceptions(r *cel.Rule) (problems []cel.RuleProblem) {
+	isSubject := func(name string) bool { return name == strings.TrimSpace(name) && !strings.Contains(name, "*") }
+	isNamespace := func(name string) bool { return len(validation.IsDNS1123Label(name)) == 0 }
+	isName := func(name string) bool { return len(validation.IsDNS1123Subdomain(name)) == 0 }
+	for i, e := range r.Own.Exceptions {
+		want := func(ok bool, field, message string) {
+			if !ok {
+				problems = append(problems, cel.RuleProblem{Field: fmt.Sprintf("spec.exceptions[%d]%s", i, field), Message: message})
+			}
+		}
+		wantEach := func(field string, names []string, isValid func(string) bool, what string) {
+			for j, name := range names {
+				want(isValid(name), fmt.Sprintf(".%s[%d]", field, j), fmt.Sprintf("%q is not the exact name of %s", name, what))
+			}
+		}
+		want(cel.HasLimits(&e), "", "needs at least one of users, groups, namespaces and names")
+		reason := strings.TrimSpace(e.Reason)
+		want(reason != "" && oneLine(reason), ".reason", "must be one line of text")
+		want(e.Expires.UTC().Year() <= 9999, ".expires", "must be before the year 10000 in UTC") // The status could not store it.
+		wantEach("users", e.Users, isSubject, "a user")
+		wantEach("groups", e.Groups, isSubject, "a group")
+		wantEach("namespaces", e.Namespaces, isNamespace, "a namespace")
+		wantEach("names", e.Names, isName, "an object")
 	}
-	return "live." + name + ".selector"
+	return problems
 }
