@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -92,6 +93,10 @@ func (w world) List(ctx context.Context, resource, namespace string) ([]any, err
 		return []any{}, nil
 	}
 	return w.list(ctx, resource, namespace)
+}
+
+func (world) Select(context.Context, string, string, string) ([]any, error) {
+	return nil, errors.ErrUnsupported
 }
 
 // reviewer answers access reviews and records them.

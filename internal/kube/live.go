@@ -180,6 +180,8 @@ type Reader interface {
 	Get(ctx context.Context, resource, namespace, name string) (object map[string]any, found bool, err error)
 	// List returns every object of the namespace, each a map[string]any.
 	List(ctx context.Context, resource, namespace string) ([]any, error)
+	// Select is List for the objects that match a label selector.
+	Select(ctx context.Context, resource, namespace, selector string) ([]any, error)
 }
 
 // Read gives what a rule wants to know: the object, null where there is none, or
@@ -192,14 +194,7 @@ func Read(ctx context.Context, from Reader, t resources.Target) (value any, err 
 		}
 	}()
 	if t.Selector != "" {
-		// Select is not part of Reader, because other programs implement that interface.
-		selecting, ok := from.(interface {
-			Select(ctx context.Context, resource, namespace, selector string) ([]any, error)
-		})
-		if !ok {
-			return nil, fmt.Errorf("list %s by labels: %w", t.Resource, errors.ErrUnsupported)
-		}
-		return selecting.Select(ctx, t.Resource, t.Namespace, t.Selector)
+		return from.Select(ctx, t.Resource, t.Namespace, t.Selector)
 	}
 	if t.Name == "" {
 		return from.List(ctx, t.Resource, t.Namespace)

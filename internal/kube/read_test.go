@@ -26,6 +26,10 @@ func (scripted) Get(_ context.Context, _, _, name string) (map[string]any, bool,
 	return map[string]any{"name": name}, true, nil
 }
 
+func (scripted) Select(_ context.Context, _, _, selector string) ([]any, error) {
+	return []any{selector}, nil
+}
+
 func (scripted) List(_ context.Context, _, namespace string) ([]any, error) {
 	if namespace == "crash" {
 		panic("planted")

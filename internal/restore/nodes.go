@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/parallel"
+	"github.com/quorate/quorate/internal/talos"
 )
 
 // Nodes gives the clients of nodes; safe for many at once.
@@ -22,6 +23,9 @@ type Nodes interface {
 // Errors are those of package talos. After an error it is open whether a call acted.
 type NodeClient interface {
 	Describer
+	ClusterName(ctx context.Context) (string, error)
+	EtcdFiles(ctx context.Context) (files []talos.EtcdFile, hasData bool, err error)
+	ReadEtcdFile(ctx context.Context, name string) (io.ReadCloser, error)
 	// Members is the linearizable list of the node's etcd.
 	Members(ctx context.Context) ([]guard.Member, error)
 	// EtcdService is the node's etcd as its machine API has it; where there is none at all,
@@ -47,6 +51,8 @@ type NodeClient interface {
 // could be asked.
 type Etcd interface {
 	Probe(ctx context.Context, address string) (Probe, error)
+	// EachValue visits the keys with a prefix.
+	EachValue(ctx context.Context, address, prefix string, visit func(key string, value []byte)) error
 	// RemoveUnstarted removes a learner that has not started yet, by its ID, and no other
 	// member.
 	RemoveUnstarted(ctx context.Context, address string, member uint64) error
@@ -81,18 +87,16 @@ type Describer interface {
 	HasEtcdData(ctx context.Context) (bool, error)
 	// Volumes are those that are wiped with EPHEMERAL. It fails for a node that must not be wiped, such as a worker.
 	Volumes(ctx context.Context) ([]string, error)
-}
-
-// Finder is a Describer that also says where it looks for etcd once it is wiped.
-type Finder interface {
-	// JoinsAt are addresses; none where it knows every control plane.
+	// JoinsAt returns the addresses at which the node looks for etcd once it is wiped, or none if it knows every control plane.
 	JoinsAt(ctx context.Context) ([]string, error)
 	EndpointPort(ctx context.Context) (int, error)
-}
-
-// KeyHolder is an optional part of Describer, which cannot grow because other programs implement it.
-type KeyHolder interface {
 	HasEncryptionKey(ctx context.Context) (bool, error)
+	// Entries returns the first names in a directory, and none if it is missing.
+	Entries(ctx context.Context, dir string, limit int) ([]string, error)
+	// Mounts returns the device of each mount point.
+	Mounts(ctx context.Context) (map[string]string, error)
+	// EtcdImage is empty if the node does not know it yet.
+	EtcdImage(ctx context.Context) (string, error)
 }
 
 // Describe adds to a control plane what a restore has to know before it wipes it. What does
@@ -114,11 +118,9 @@ func Describe(ctx context.Context, api Describer, n *Node) error {
 	if err != nil {
 		return err
 	}
-	if f, ok := api.(Finder); ok {
-		n.JoinsAt, err = f.JoinsAt(ctx)
-		if len(n.JoinsAt) > 0 {
-			n.EndpointPort, err = f.EndpointPort(ctx)
-		}
+	n.JoinsAt, err = api.JoinsAt(ctx)
+	if len(n.JoinsAt) > 0 {
+		n.EndpointPort, err = api.EndpointPort(ctx)
 	}
 	return err
 }

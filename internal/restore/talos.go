@@ -153,6 +153,27 @@ func (t *Talos) Probe(ctx context.Context, address string) (Probe, error) {
 	return p, nil
 }
 
+// EachValue implements Etcd.
+func (t *Talos) EachValue(ctx context.Context, address, prefix string, visit func(key string, value []byte)) error {
+	c, err := etcd.New(ctx, t.member(ctx, address))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }() // Nothing was written.
+	pager := etcd.Pager{Client: c}
+	for from, end := etcd.PrefixRange(prefix); from != nil; {
+		page, err := pager.Page(ctx, from, end, 0)
+		if err != nil {
+			return err
+		}
+		for _, kv := range page.Items {
+			visit(string(kv.Key), kv.Value)
+		}
+		from = page.Next
+	}
+	return nil
+}
+
 // RemoveUnstarted has the member on a node remove a learner that has not started.
 func (t *Talos) RemoveUnstarted(ctx context.Context, address string, member uint64) error {
 	return etcd.RemoveUnstarted(ctx, t.member(ctx, address), member)
@@ -177,13 +198,6 @@ type node struct {
 	*talos.Restorer
 	locator *locator
 }
-
-// The checks of a restore skip an optional part that a Describer lacks, so the product's clients must have them all.
-var _ = []interface {
-	Finder
-	KeyHolder
-	DiskReader
-}{node{}, (*talos.Restorer)(nil)}
 
 // BootID also notices a reboot, which can change etcd's address.
 func (n node) BootID(ctx context.Context) (string, error) {

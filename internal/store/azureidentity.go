@@ -94,9 +94,9 @@ func (w workloadIdentity) GetToken(ctx context.Context, o policy.TokenRequestOpt
 // clockSkew is by how much Azure allows a client's clock to differ from its own.
 const clockSkew = 15 * time.Minute
 
-// link signs a SAS that can read one blob. Its start and its end allow for clockSkew. An account that enforces
+// SignLink signs a SAS that can read one blob. Its start and its end allow for clockSkew. An account that enforces
 // a SAS expiration policy denies a SAS without a start time.
-func (a *azure) link(ctx context.Context, name string, valid time.Duration) (Link, error) {
+func (a *azure) SignLink(ctx context.Context, name string, valid time.Duration) (Link, error) {
 	if err := checkName(name); err != nil {
 		return Link{}, err
 	}

@@ -27,9 +27,12 @@ func (a *azure) Put(ctx context.Context, name string, r io.Reader) (Info, error)
 	return putRepeatably(ctx, a, name, r, func(r io.Reader) (Info, error) { return a.put(ctx, name, r, nil) })
 }
 
-func (a *azure) putIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
+func (a *azure) PutIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
 	return putRepeatably(ctx, a, name, r, func(r io.Reader) (Info, error) { return a.put(ctx, name, r, ifAbsent()) })
 }
+
+// Sweep does nothing, because Azure removes uncommitted blocks after a week.
+func (*azure) Sweep(context.Context, time.Time) error { return nil }
 
 func ifAbsent() *blob.AccessConditions {
 	return &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: new(azcore.ETagAny)}}

@@ -11,22 +11,6 @@ import (
 	"time"
 )
 
-// Checker lets a backup find out early whether a restore could use its store.
-type Checker interface {
-	// CheckLink signs a link as a restore does, and opens it. It writes nothing, and passes if the store
-	// responds that the object does not exist. A transient failure is ErrUnreachable. A failed connection is ErrRefused
-	// if RouteLinks gives the link a route of its own. Cause returns the remedy. No error contains the link.
-	CheckLink(ctx context.Context, name string) error
-	// Fingerprint is a hash of the location, the encryption settings and the Secret's credentials, with
-	// 32 characters. It stays the same when temporary credentials are renewed.
-	Fingerprint() string
-}
-
-var (
-	_ Checker = (*bucket)(nil)
-	_ Checker = (*azure)(nil)
-)
-
 // LinkValidity is how long a restore's link is valid. The check uses it too, because a store may limit it.
 const LinkValidity = 2 * time.Hour
 
@@ -37,6 +21,10 @@ func (b *bucket) CheckLink(ctx context.Context, name string) error {
 
 func (a *azure) CheckLink(ctx context.Context, name string) error {
 	return checkLink(ctx, a, name, "check that the storage account and any proxy allow shared access signatures, and the limit of the account's SAS expiration policy")
+}
+
+func (f *folder) CheckLink(ctx context.Context, name string) error {
+	return checkLink(ctx, f, name, "")
 }
 
 func checkLink(ctx context.Context, s Store, name, remedy string) error {
@@ -79,6 +67,8 @@ func checkLink(ctx context.Context, s Store, name, remedy string) error {
 func (b *bucket) Fingerprint() string { return b.options.fingerprint(b.Place()) }
 
 func (a *azure) Fingerprint() string { return a.options.fingerprint(a.Place()) }
+
+func (*folder) Fingerprint() string { return "" }
 
 func (o Options) fingerprint(place string) string {
 	if o.SessionToken != "" { // Each renewal changes the keys too, but not their permissions.

@@ -63,7 +63,7 @@ func TestFolderSweepsWhatTheDeadLeft(t *testing.T) {
 	for info, err := range s.List(t.Context(), "") {
 		t.Errorf("listed %s, %v", info.Name, err)
 	}
-	if err := s.(store.Sweeper).Sweep(t.Context(), time.Now().Add(-24*time.Hour)); err != nil {
+	if err := s.Sweep(t.Context(), time.Now().Add(-24*time.Hour)); err != nil {
 		t.Error(err)
 	}
 	left, err := filepath.Glob(filepath.Join(dir, ".put-*"))

@@ -29,7 +29,7 @@ func (f *folder) Put(ctx context.Context, name string, r io.Reader) (Info, error
 	return info, nil
 }
 
-func (f *folder) putIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
+func (f *folder) PutIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
 	info, err := f.put(ctx, name, r, func() error { return CheckAbsent(ctx, f, name) })
 	if err != nil {
 		return Info{}, fmt.Errorf("put object %s: %w", name, classifyFile(err))

@@ -320,7 +320,7 @@ func TestCheckLink(t *testing.T) {
 				}
 				return status, r.URL.RawQuery
 			})
-			err := mustOpen(t, o).(store.Checker).CheckLink(t.Context(), "a")
+			err := mustOpen(t, o).CheckLink(t.Context(), "a")
 			if !errors.Is(err, want) || err != nil && (store.Cause(err) == "" || strings.Contains(err.Error(), "=")) {
 				t.Errorf("%s, HTTP %d: %v", provider, status, err)
 			}
@@ -333,7 +333,7 @@ func TestFingerprint(t *testing.T) {
 	of := func(edit func(*store.Options)) string {
 		o := base
 		edit(&o)
-		return mustOpen(t, o).(store.Checker).Fingerprint()
+		return mustOpen(t, o).Fingerprint()
 	}
 	same := of(func(*store.Options) {})
 	if got := of(func(o *store.Options) { o.Timeout, o.Region = time.Second, v1alpha1.DefaultRegion }); got != same {
@@ -372,7 +372,7 @@ func TestRenewedSessionKeepsTheFingerprint(t *testing.T) {
 	_, o := imitate(t, v1alpha1.ProviderS3, faithful)
 	fingerprint := func(session string) string {
 		o.AccessKeyID, o.SecretAccessKey, o.SessionToken = session, session, session
-		return mustOpen(t, o).(store.Checker).Fingerprint()
+		return mustOpen(t, o).Fingerprint()
 	}
 	if fingerprint("first") != fingerprint("second") {
 		t.Error("each renewal would leave a probe in a versioned bucket")

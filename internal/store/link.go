@@ -31,27 +31,21 @@ type Link struct {
 // HasExpired goes by the system's clock, as the signature does.
 func (l Link) HasExpired() bool { return !l.Expires.IsZero() && !time.Now().Before(l.Expires) }
 
-// LinkTo signs a link to an object of a store that New made. Temporary credentials may make it valid
+// LinkTo signs a link to an object. Temporary credentials may make it valid
 // for less time than was asked for.
 func LinkTo(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
-	link, err := signLink(ctx, s, name, valid)
+	link, err := s.SignLink(ctx, name, valid)
 	if through := linkRoute.Load(); through != nil && err == nil {
 		link.Proxy = through.proxyFor(link.URL)
 	}
 	return link, err
 }
 
-func signLink(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
-	switch s := s.(type) {
-	case *bucket:
-		return s.link(ctx, name, valid)
-	case *azure:
-		return s.link(ctx, name, valid)
-	}
-	return Link{}, fmt.Errorf("%w: %s does not support presigned URLs", ErrSettings, s.Place())
+func (f *folder) SignLink(context.Context, string, time.Duration) (Link, error) {
+	return Link{}, fmt.Errorf("%w: %s does not support presigned URLs", ErrSettings, f.Place())
 }
 
-func (b *bucket) link(ctx context.Context, name string, valid time.Duration) (Link, error) {
+func (b *bucket) SignLink(ctx context.Context, name string, valid time.Duration) (Link, error) {
 	expires := time.Now().Add(valid)
 	found, err := b.options.credentialsUntil(ctx, expires)
 	if err != nil {

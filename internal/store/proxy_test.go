@@ -47,7 +47,7 @@ func TestLinksBehindAProxy(t *testing.T) {
 				t.Fatal(err)
 			}
 			works := row.cause == ""
-			checked := s.(Checker).CheckLink(t.Context(), "a")
+			checked := s.CheckLink(t.Context(), "a")
 			if (checked == nil) != works || errors.Is(checked, ErrUnreachable) || !strings.Contains(Cause(checked), row.cause) {
 				t.Errorf("the check returns %v with the cause %q, want %q", checked, Cause(checked), row.cause)
 			}
@@ -93,14 +93,14 @@ func TestWorkingRouteIsNotRefused(t *testing.T) {
 	}
 
 	RouteLinks("", "", "")
-	if err := s.(Checker).CheckLink(t.Context(), "a"); err != nil {
+	if err := s.CheckLink(t.Context(), "a"); err != nil {
 		t.Errorf("with a proxy that the platform adds to every pod: %v", err)
 	}
 
 	RouteLinks("http://pods:public@"+proxy.Listener.Addr().String(), "", "")
 	for name, timeout := range map[string]time.Duration{"busy": time.Minute, "slow": 50 * time.Millisecond} {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		if err := s.(Checker).CheckLink(ctx, name); !errors.Is(err, ErrUnreachable) || !strings.Contains(Cause(err), "restorePods") {
+		if err := s.CheckLink(ctx, name); !errors.Is(err, ErrUnreachable) || !strings.Contains(Cause(err), "restorePods") {
 			t.Errorf("a %s store gives %v, with the cause %q", name, err, Cause(err))
 		}
 		cancel()
@@ -122,7 +122,7 @@ func TestFailingProxyIsNamed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, err := range []error{s.Delete(t.Context(), "a"), s.(Checker).CheckLink(t.Context(), "a")} {
+			for _, err := range []error{s.Delete(t.Context(), "a"), s.CheckLink(t.Context(), "a")} {
 				if !errors.Is(err, ErrUnreachable) || Cause(err) != causeProxy || strings.Contains(err.Error(), "hunter2") {
 					t.Errorf("got %v with the cause %q", err, Cause(err))
 				}

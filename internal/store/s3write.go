@@ -35,9 +35,9 @@ func (b *bucket) Put(ctx context.Context, name string, r io.Reader) (Info, error
 	return putRepeatably(ctx, b, name, r, func(r io.Reader) (Info, error) { return b.put(ctx, name, r, orIfAbsent) })
 }
 
-// putIfAbsent needs no probe, which would leave an object in a bucket that refuses deletions. Stores reject a condition
+// PutIfAbsent needs no probe, which would leave an object in a bucket that refuses deletions. Stores reject a condition
 // with many different errors, so the write is repeated without the condition if the name is still free.
-func (b *bucket) putIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
+func (b *bucket) PutIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error) {
 	commit := func(write func(ifNoneMatch *string) error) error {
 		err := write(aws.String("*"))
 		if !mayBeRejectedCondition(err) && !errors.Is(err, ErrDenied) && !errors.Is(err, ErrNotFound) {

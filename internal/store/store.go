@@ -60,6 +60,8 @@ type Store interface {
 	// with ErrChanged. If the store refuses to overwrite, Put succeeds for equal content, and
 	// otherwise fails with ErrImmutable.
 	Put(ctx context.Context, name string, r io.Reader) (Info, error)
+	// PutIfAbsent is Put with the condition that the name is free, as far as the server supports conditions. Callers use PutNew.
+	PutIfAbsent(ctx context.Context, name string, r io.Reader) (Info, error)
 	// Create stores a small object of a name that is free; else ErrExists. After
 	// ErrUnreachable it may exist.
 	Create(ctx context.Context, name string, data []byte) (Version, error)
@@ -89,13 +91,17 @@ type Store interface {
 	// Place names where the objects are, in the same way for all who reach them: without
 	// the endpoint or the path, which differ with where somebody stands.
 	Place() string
-}
-
-// Sweeper removes what writers left that died while they put an object: parts that no
-// list shows. Azure does that by itself after a week.
-type Sweeper interface {
-	// Sweep removes what was begun before that time.
+	// Sweep removes the incomplete uploads that were begun before a time. No listing shows them.
 	Sweep(ctx context.Context, before time.Time) error
+	// SignLink lets a process without credentials read an object. Callers use LinkTo. In a folder, it fails with ErrSettings.
+	SignLink(ctx context.Context, name string, valid time.Duration) (Link, error)
+	// CheckLink signs a link as a restore does, and opens it. It writes nothing, and passes if the store
+	// responds that the object does not exist. A transient failure is ErrUnreachable. A failed connection is ErrRefused
+	// if RouteLinks gives the link a route of its own. Cause returns the remedy. No error contains the link.
+	CheckLink(ctx context.Context, name string) error
+	// Fingerprint is a hash of the location, the encryption settings and the Secret's credentials, with
+	// 32 characters. It stays the same when temporary credentials are renewed. It is empty for a folder.
+	Fingerprint() string
 }
 
 // MaxSmall is how long an object may be that is written on condition, in bytes.

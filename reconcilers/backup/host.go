@@ -121,7 +121,7 @@ func (h *host) CountAttempt(took time.Duration, err error) {
 func (h *host) Report(ctx context.Context, out *engine.Outcome) error {
 	r := h.reconciler
 	// A restore or another change that has requested a snapshot must not wait for the check.
-	if operator, ok := h.subject.(engine.Operator); out.IsFinal && (!ok || operator.Request() == nil) {
+	if out.IsFinal && h.subject.Request() == nil {
 		checker := storeChecker{
 			frame: h.frame, backup: h.backup, out: out, clock: r.Clock, store: h.store, key: h.keys.Key, last: &h.state.storeCheck,
 		}

@@ -32,8 +32,6 @@ type subject interface {
 	report(frame, *backup.Catalog)
 }
 
-var _ engine.Operator = (*etcdSubject)(nil)
-
 func kindOf(b v1alpha1.Backup) string {
 	switch b.(type) {
 	case *v1alpha1.EtcdBackup:

@@ -26,6 +26,11 @@ func (m *mortal) Put(ctx context.Context, name string, r io.Reader) (info store.
 	return info, err
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (m *mortal) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return m.Put(ctx, name, r)
+}
+
 func (m *mortal) Get(ctx context.Context, name string) (r io.ReadCloser, info store.Info, err error) {
 	err = m.w.call("get", func() error {
 		r, info, err = m.Store.Get(ctx, name)
@@ -61,5 +66,5 @@ func (m *mortal) Delete(ctx context.Context, name string) error {
 }
 
 func (m *mortal) Sweep(ctx context.Context, before time.Time) error {
-	return m.w.call("sweep", func() error { return m.Store.(store.Sweeper).Sweep(ctx, before) })
+	return m.w.call("sweep", func() error { return m.Store.Sweep(ctx, before) })
 }

@@ -134,7 +134,6 @@ func TestFirstPartIsListedWhileItIsKept(t *testing.T) {
 
 type watchedDeletions struct {
 	store.Store
-	store.Sweeper
 	before func()
 }
 
@@ -148,7 +147,7 @@ func TestPruningNoticesARestoreThatBeginsMeanwhile(t *testing.T) {
 		oldest := w.listed()[0]
 		op := &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "rewind"}}
 		op.Spec.ClusterRef.Name, op.Spec.EtcdRestore = "quay", &v1alpha1.EtcdRestoreSpec{Snapshot: oldest}
-		w.disk = watchedDeletions{w.disk, w.disk.(store.Sweeper), sync.OnceFunc(func() { must(t, w.api.Create(t.Context(), op)) })}
+		w.disk = watchedDeletions{w.disk, sync.OnceFunc(func() { must(t, w.api.Create(t.Context(), op)) })}
 		w.hours(3)
 		if op.ResourceVersion == "" || !slices.Contains(w.files(), oldest) {
 			t.Errorf("no segment has expired, or %s is gone: %v", oldest, w.named("etcd-"))

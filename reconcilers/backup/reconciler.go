@@ -25,8 +25,8 @@ import (
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -45,7 +45,7 @@ type Reconciler struct {
 	Source    Source
 	Etcd      Etcd
 	Stores    Stores
-	Inspector stored.Inspector
+	Inspector changes.Rebuilder
 	// Etcds reaches what EtcdBackups need. If it is nil, they are left alone.
 	Etcds Etcds
 	// ExternalStores opens the store of an ExternalEtcdBackup. If it is nil, those are left alone.

@@ -102,6 +102,10 @@ func (w *watchedWorld) Inspect(ctx context.Context, path string) (snapshot.Inspe
 	return found, err
 }
 
+func (w *watchedWorld) InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error) {
+	return w.Inspect(ctx, path)
+}
+
 func (w *watchedWorld) Rebuild(ctx context.Context, _, _ string, revision int64) (snapshot.Inspection, error) {
 	return snapshot.Inspection{Revision: revision, Digest: w.replayed}, pause.For(ctx, w.replayTime)
 }

@@ -70,19 +70,18 @@ func (c *storeChecker) check(ctx context.Context) error {
 		c.withdrawResult()
 		return nil
 	}
-	checker, isRemote := c.store.(store.Checker)
-	if !isRemote || !c.mayCheck() || kindOf(c.backup) == externalKind { // The command save only reads.
+	if c.store.Fingerprint() == "" || !c.mayCheck() || kindOf(c.backup) == externalKind { // The command save only reads.
 		return nil
 	}
 	// The key keeps a reader of the status from testing guesses at the credentials.
-	fingerprint := hex.EncodeToString(c.key.Tag("store check", checker.Fingerprint()))
+	fingerprint := hex.EncodeToString(c.key.Tag("store check", c.store.Fingerprint()))
 	last, writes := c.lastCheck(fingerprint), kindOf(c.backup) == talosKind
 
 	repeatAt := last.repeatAt(writes)
 	isDue := last.fingerprint == "" || !repeatAt.IsZero() && !c.clock.Now().Before(repeatAt)
 	isRequested := c.out.IsRequested && last.result.Status != metav1.ConditionTrue
 	if isDue || c.out.Taken != "" && (!writes || isRequested) {
-		result := c.run(ctx, checker, writes)
+		result := c.run(ctx, writes)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -136,7 +135,7 @@ func (c *storeChecker) lastCheck(fingerprint string) storeCheck {
 	return storeCheck{}
 }
 
-func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bool) checkResult {
+func (c *storeChecker) run(ctx context.Context, writes bool) checkResult {
 	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
 	defer cancel()
 	var result checkResult
@@ -148,7 +147,7 @@ func (c *storeChecker) run(ctx context.Context, checker store.Checker, writes bo
 		if newest := c.out.Catalog.Newest(c.clock.Now()); newest != nil {
 			name = newest.Name
 		}
-		result = judgeLink(checker.CheckLink(ctx, snapshot.MetaName(name)))
+		result = judgeLink(c.store.CheckLink(ctx, snapshot.MetaName(name)))
 	}
 	if result.Status != metav1.ConditionTrue {
 		result.Steps = append(result.Steps, conditions.Run("To check again, run", commandFor(c.backup, "now"))...)

@@ -32,7 +32,7 @@ func (s *checkable) CheckLink(context.Context, string) error {
 type etcdsWithLinks struct{ *safetyWorld }
 
 func (w etcdsWithLinks) Store(context.Context, *v1alpha1.EtcdBackup) (store.Store, error) {
-	return &checkable{mortal: mortal{w.disk, w.world}}, nil
+	return &checkable{mortal{w.disk, w.world}, "credentials"}, nil
 }
 
 func wantRestoreReady(t *testing.T, b v1alpha1.Backup, want string) {

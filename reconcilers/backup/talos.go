@@ -33,6 +33,7 @@ import (
 
 // talosSubject is the TalosCluster of a TalosEtcdBackup.
 type talosSubject struct {
+	engine.NoOperator
 	reconciler *Reconciler
 	object     *v1alpha1.TalosEtcdBackup
 	cluster    *v1alpha1.TalosCluster

@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -58,6 +59,7 @@ var bundleYAML = sync.OnceValues(func() ([]byte, error) {
 // world is an API server, three control planes and a store in a folder. Each call that
 // leaves the process goes through call.
 type world struct {
+	changes.Rebuilder
 	t     *testing.T
 	dir   string
 	disk  store.Store
@@ -252,6 +254,14 @@ func (w *world) Inspect(_ context.Context, path string) (found snapshot.Inspecti
 		return err
 	})
 	return found, err
+}
+
+func (w *world) InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error) {
+	return w.Inspect(ctx, path)
+}
+
+func (*world) EventSums(context.Context, string, []int64) (map[int64]snapshot.EventSum, error) {
+	return nil, nil
 }
 
 // eventRecorder keeps events.

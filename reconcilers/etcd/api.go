@@ -22,9 +22,11 @@ import (
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/rollout"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -95,11 +97,8 @@ type Images struct {
 
 // Cluster is a connection to an etcd cluster.
 type Cluster interface {
-	View(ctx context.Context) (*etcdclient.View, error)
-	Remove(ctx context.Context, id uint64) error
-	MoveLeader(ctx context.Context, to uint64) error
-	Lock(ctx context.Context) (unlock func() error, err error)
-	Close() error
+	remote.Conn
+	act.Conn
 }
 
 // Dial connects to a cluster.

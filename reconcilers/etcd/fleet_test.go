@@ -77,7 +77,7 @@ func (f *fleet) manager(agent string) {
 		agents: silentAgents{},
 		Dial: func(_ context.Context, o etcdclient.Options) (Cluster, error) {
 			name, _, _ := strings.Cut(strings.TrimPrefix(o.Endpoints[0], "http://"), ".")
-			return fleetEtcd{destroyedEtcd{f.api}, f, strings.Split(name, "-")[0]}, nil
+			return fleetEtcd{destroyedEtcd{d: f.api}, f, strings.Split(name, "-")[0]}, nil
 		},
 	}
 }

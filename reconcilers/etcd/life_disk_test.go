@@ -75,7 +75,7 @@ func TestMemberTakenAwayIsLeftAlone(t *testing.T) {
 	}
 	l.pass()
 	before := one[*corev1.Pod](l.apiStore, "main-1").CreationTimestamp
-	if err := (livingEtcd{l, true}).Remove(t.Context(), l.seat(1).ID); err != nil {
+	if err := (livingEtcd{l: l, reached: true}).Remove(t.Context(), l.seat(1).ID); err != nil {
 		t.Fatal(err)
 	}
 	for range waits {

@@ -252,20 +252,21 @@ func (l *life) dial(_ context.Context, o etcdclient.Options) (Cluster, error) {
 		for _, endpoint := range o.Endpoints {
 			byName := strings.Contains(endpoint, "//"+pod.Name+".") && portOf(endpoint) == l.diskOf(ordinal).port
 			if byName || endpoint == l.now().ServiceURL() && conditions.IsPodReady(pod) || endpoint == "http://"+pod.Name {
-				return livingEtcd{l, true}, nil
+				return livingEtcd{l: l, reached: true}, nil
 			}
 		}
 	}
 	for _, m := range l.strangers {
 		if slices.Contains(o.Endpoints, "http://"+m.Name) {
-			return livingEtcd{l, true}, nil
+			return livingEtcd{l: l, reached: true}, nil
 		}
 	}
-	return livingEtcd{l, false}, nil
+	return livingEtcd{l: l, reached: false}, nil
 }
 
 // livingEtcd is the life's etcd, as a connection to it.
 type livingEtcd struct {
+	idleEtcd
 	l       *life
 	reached bool
 }

@@ -3,7 +3,6 @@ package etcd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -44,6 +43,8 @@ type database struct {
 	viewRevision int64
 	// viewVersion replaces the members' version in that list.
 	viewVersion string
+	// hasAuth is whether etcd has authentication enabled.
+	hasAuth bool
 }
 
 // currentRevision is the revision of all members.
@@ -52,6 +53,7 @@ const currentRevision = 1000
 func (l *life) withDatabase() *database {
 	d := &database{l: l, size: map[uint64]int64{}, inUse: 1 << 20, alarms: map[uint64]etcdserverpb.AlarmType{}, hashes: map[string]uint32{}, pods: map[uint64]types.UID{}}
 	l.bindVolumes()
+	l.etcd().Status.Repair.IndependentMembers = nil // No comparison has confirmed this data.
 	l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 		conn, err := l.dial(ctx, o)
 		return databaseConn{Cluster: conn, d: d, member: strings.TrimPrefix(o.Endpoints[0], "http://")}, err
@@ -106,8 +108,6 @@ func (c databaseConn) View(ctx context.Context) (*etcdclient.View, error) {
 	return v, nil
 }
 
-func (databaseConn) Revision(context.Context) (int64, error) { return currentRevision, nil }
-
 func (c databaseConn) CompactedRevision(context.Context) (int64, error) { return c.d.compacted, nil }
 
 func (c databaseConn) Hash(_ context.Context, revision int64) (hash uint32, compacted int64, _ error) {
@@ -144,10 +144,7 @@ func (c databaseConn) Disarm(_ context.Context, member uint64, alarm etcdserverp
 	return nil
 }
 
-func (databaseConn) Compact(context.Context) (int64, error)  { return 0, nil }
-func (databaseConn) Downgrade(context.Context, string) error { return errors.ErrUnsupported }
-func (databaseConn) EndDowngrade(context.Context) error      { return nil }
-func (databaseConn) PadLog(context.Context, int) error       { return nil }
+func (c databaseConn) AuthStatus(context.Context) (bool, uint64, error) { return c.d.hasAuth, 1, nil }
 
 func (c databaseConn) Freeze(context.Context) error {
 	c.d.frozen = c.d.freezeErr == nil

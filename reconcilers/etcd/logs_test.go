@@ -14,10 +14,15 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/testing/edits"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 )
+
+type unflushableConn struct{ Cluster }
+
+func (unflushableConn) PadLog(context.Context, int) error { return errors.New("too many requests") }
 
 // Nobody is restarted with 3.7 before the agents of all members have said that their logs
 // have no entries of 3.5; the status says what is waited for, and the rollout begins by
@@ -27,6 +32,10 @@ func TestLogsHoldARelease(t *testing.T) {
 	g := newGate(t)
 	for _, size := range []int32{1, 3} {
 		l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To(size)})
+		l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
+			conn, err := l.dial(ctx, o)
+			return unflushableConn{conn}, err
+		}
 		clean, why := rejoin.Witness{Answer: rejoin.No}, error(nil)
 		last := l.names.Pod(int(size) - 1)
 		answer := clean
@@ -68,7 +77,7 @@ func TestLogsHoldARelease(t *testing.T) {
 		}
 		pass()
 		runs(desired.DefaultRelease, "Waiting to roll out etcd 3.7.3: it would crash on the etcd 3.5 entries in the WAL of "+last+
-			" (entry 7, and the last snapshot is of entry 0). Flushing them failed: unsupported operation. Quorate will retry. To cancel the upgrade, set spec.etcd.version to "+desired.DefaultRelease)
+			" (entry 7, and the last snapshot is of entry 0). Flushing them failed: too many requests. Quorate will retry. To cancel the upgrade, set spec.etcd.version to "+desired.DefaultRelease)
 		answer, why = rejoin.Witness{}, errors.New("dial tcp 10.244.1.7:8081: connect: connection refused")
 		pass()
 		runs(desired.DefaultRelease, "the WAL of "+last+" cannot be checked for them: the connection was refused.")

@@ -183,7 +183,9 @@ func TestSourceWithTheJoinersNameIsNotRestored(t *testing.T) {
 
 // loseMemberList makes every call of the manager time out.
 func (l *life) loseMemberList() {
-	l.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return livingEtcd{l, false}, nil }
+	l.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) {
+		return livingEtcd{l: l, reached: false}, nil
+	}
 }
 
 func TestJoinerCanBeRestoredOnceItsSourceHasLeft(t *testing.T) {

@@ -39,30 +39,24 @@ func TestStagingNeedsAUsablePeerCertificate(t *testing.T) {
 	}
 }
 
-// authStore answers the calls about authentication. It accepts every change, and stores none.
+// authStore has the result of the check for authentication.
 type authStore struct {
 	enabled bool
 	err     error
 }
 
-func (a *authStore) AuthStatus(context.Context) (bool, uint64, error) { return a.enabled, 1, a.err }
-
-func (*authStore) Accounts(context.Context) (etcdclient.Accounts, error) {
-	return etcdclient.Accounts{}, nil
+type authConn struct {
+	Cluster
+	*authStore
 }
 
-func (*authStore) CheckPassword(context.Context, string, string) (bool, error) { return true, nil }
-
-func (*authStore) ChangeAuth(context.Context, etcdclient.AuthChange) error { return nil }
+func (a authConn) AuthStatus(context.Context) (bool, uint64, error) { return a.enabled, 1, a.err }
 
 func (l *life) withAuthStore(enabled bool) *authStore {
 	a := &authStore{enabled: enabled}
 	l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 		conn, err := l.dial(ctx, o)
-		return struct {
-			Cluster
-			*authStore
-		}{conn, a}, err
+		return authConn{conn, a}, err
 	}
 	return a
 }

@@ -63,7 +63,7 @@ func newDestroyed(t *testing.T, change func(*destroyedObjects)) *destroyed {
 	api := d.client()
 	d.r = &Reconciler{
 		Client: api, Live: api, Events: events.NewFakeRecorder(1000), Clock: clocktesting.NewFakePassiveClock(destroyedAt), Log: logr.Discard(), Gate: d, agents: silentAgents{},
-		Dial: func(context.Context, etcdclient.Options) (Cluster, error) { return destroyedEtcd{d}, nil },
+		Dial: func(context.Context, etcdclient.Options) (Cluster, error) { return destroyedEtcd{d: d}, nil },
 	}
 	return d
 }
@@ -246,7 +246,10 @@ func (d *destroyed) lowers(have, wanted *unstructured.Unstructured) {
 }
 
 // destroyedEtcd is its etcd.
-type destroyedEtcd struct{ d *destroyed }
+type destroyedEtcd struct {
+	idleEtcd
+	d *destroyed
+}
 
 func (e destroyedEtcd) View(context.Context) (*etcdclient.View, error) {
 	if len(e.d.members) == 0 {

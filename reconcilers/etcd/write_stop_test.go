@@ -90,7 +90,7 @@ func TestWriteStopWarnsOfUncheckedPermissions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := awaitingBase(t)
 			c.op.Spec.Restore.AllowDisablingAuthentication = true // Otherwise, the data is staged again to check its authentication.
-			c.d.viewVersion, c.etcd().Status.AuthenticationEnabled = row.version, row.hasAuth
+			c.d.viewVersion, c.d.hasAuth = row.version, row.hasAuth
 			c.report("base", "")
 			if c.want(true, v1alpha1.PhasePending, "Saving the last changes"); c.events(v1alpha1.EventPermissionsUnchecked) != row.events {
 				c.fatal(fmt.Sprintf("want %d warnings", row.events))

@@ -108,31 +108,17 @@ func (i *inspector) inspectAt(ctx context.Context, at *v1alpha1.TalosMachine) (r
 	return "", p
 }
 
-// endpointResolver is an optional part of Node, which cannot grow because other programs implement it.
-type endpointResolver interface {
-	EndpointAddresses(context.Context) ([]string, error)
-}
-
 // recordEndpoint records the cluster endpoint for the rule machine-delete-is-endpoint.
 func (i *inspector) recordEndpoint(ctx context.Context, node Node) {
-	if resolver, ok := node.(endpointResolver); ok {
-		if addresses, err := resolver.EndpointAddresses(ctx); err == nil && len(addresses) == 1 {
-			i.state.machine.Status.ClusterEndpoint = addresses[0]
-		}
+	if addresses, err := node.EndpointAddresses(ctx); err == nil && len(addresses) == 1 {
+		i.state.machine.Status.ClusterEndpoint = addresses[0]
 	}
-}
-
-// etcdLocator is another optional part of Node.
-type etcdLocator interface {
-	EtcdAddress(context.Context) (string, error)
 }
 
 // recordEtcdAddress keeps the last address if the machine reports none, as early in a boot.
 func (i *inspector) recordEtcdAddress(ctx context.Context, node Node) {
-	if locator, ok := node.(etcdLocator); ok {
-		if address, err := locator.EtcdAddress(ctx); err == nil {
-			i.state.machine.Status.EtcdAddress = address
-		}
+	if address, err := node.EtcdAddress(ctx); err == nil {
+		i.state.machine.Status.EtcdAddress = address
 	}
 }
 

@@ -12,7 +12,10 @@ import (
 //
 // covers: B-3, C-23
 func TestNodeIsNarrow(t *testing.T) {
-	want := []string{"Close", "ConfigStaged", "ForfeitLeadership", "Leave", "MemberID", "Members", "NodeName", "RemoveMember", "VerifyCluster", "Version"}
+	want := []string{
+		"Close", "ConfigStaged", "EndpointAddresses", "EtcdAddress", "ForfeitLeadership", "Identity", "Leave", "MemberID", "Members",
+		"NodeName", "RemoveMember", "VerifyCluster", "Version", "Voters",
+	}
 	var got []string
 	for m := range reflect.TypeFor[Node]().Methods() {
 		got = append(got, m.Name)

@@ -33,6 +33,10 @@ type Node interface {
 	Version(context.Context) (string, error)
 	VerifyCluster(context.Context) error
 	NodeName(context.Context) (string, error)
+	Identity(context.Context) (talos.Identity, error)
+	EndpointAddresses(context.Context) ([]string, error)
+	EtcdAddress(context.Context) (string, error)
+	Voters(context.Context) (talos.Voters, error)
 	MemberID(context.Context) (uint64, error)
 	ConfigStaged(context.Context) (bool, error)
 	Members(context.Context) ([]talos.Member, error)
@@ -45,16 +49,6 @@ type Node interface {
 // Dial makes a client of a machine's node, and asks nothing yet.
 type Dial func(*talos.Bundle, *v1alpha1.TalosMachine, talos.Role) (Node, error)
 
-// completeNode has every optional part of Node. The controller skips the checks whose part is missing, so the
-// compiler verifies that the client of DialBy has them all.
-type completeNode interface {
-	Node
-	identified
-	endpointResolver
-	etcdLocator
-	votersReader
-}
-
 // DialBy dials for real.
 func DialBy(a *controlplane.Access) Dial {
 	return func(b *talos.Bundle, m *v1alpha1.TalosMachine, r talos.Role) (Node, error) {
@@ -62,7 +56,7 @@ func DialBy(a *controlplane.Access) Dial {
 		if err != nil {
 			return nil, err
 		}
-		return completeNode(node), nil
+		return node, nil
 	}
 }
 
@@ -108,12 +102,6 @@ func ElsewhereBy(e *controlplane.Elsewhere) Elsewhere {
 		}
 		return &Kubernetes{Reader: api.Reader, Drainer: &drain.Drainer{Client: api.Client}}, nil
 	}
-}
-
-// identified is a Node that says more of itself than its name. It is no part of Node,
-// which others implement too.
-type identified interface {
-	Identity(context.Context) (talos.Identity, error)
 }
 
 // Evacuate is asked until nothing is left to wait for. It is given the machine and the

@@ -184,6 +184,10 @@ func (p *played) List(ctx context.Context, _, namespace string) (out []any, err 
 	return out, err
 }
 
+func (*played) Select(context.Context, string, string, string) ([]any, error) {
+	return nil, errors.ErrUnsupported
+}
+
 var _ kube.Reader = (*played)(nil)
 
 // drop removes a member, and notes that somebody asked for it.

@@ -141,3 +141,11 @@ func (n *playedNode) RemoveMember(_ context.Context, id uint64) error {
 }
 
 func (n *playedNode) Close() error { return nil }
+
+func (*playedNode) EndpointAddresses(context.Context) ([]string, error) {
+	return nil, talos.ErrNotFound
+}
+func (*playedNode) EtcdAddress(context.Context) (string, error) { return "", talos.ErrNotFound }
+func (*playedNode) Voters(context.Context) (talos.Voters, error) {
+	return talos.Voters{}, talos.ErrNotFound
+}

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -48,6 +49,10 @@ func (w *randomWorld) List(context.Context, string, string) (out []any, err erro
 		out = append(out, m)
 	}
 	return out, nil
+}
+
+func (*randomWorld) Select(context.Context, string, string, string) ([]any, error) {
+	return nil, errors.ErrUnsupported
 }
 
 func (w *randomWorld) approver(engine *cel.Engine) *approver {

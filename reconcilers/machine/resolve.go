@@ -136,13 +136,11 @@ func readIdentity(ctx context.Context, log logr.Logger, node Node, t *traits) er
 		return err
 	}
 	t.reported = name
-	if n, ok := node.(identified); ok {
-		identity, err := n.Identity(ctx)
-		if err != nil {
-			log.V(1).Info("the machine reported only its Node name", "why", err.Error())
-		}
-		t.systemUUID, t.addresses = identity.SystemUUID, identity.Addresses
+	identity, err := node.Identity(ctx)
+	if err != nil {
+		log.V(1).Info("the machine reported only its Node name", "why", err.Error())
 	}
+	t.systemUUID, t.addresses = identity.SystemUUID, identity.Addresses
 	return nil
 }
 

@@ -18,20 +18,11 @@ import (
 	"github.com/quorate/quorate/internal/talos"
 )
 
-// votersReader is an optional part of Node, which cannot grow because other programs implement it.
-type votersReader interface {
-	Voters(context.Context) (talos.Voters, error)
-}
-
 // recordVoters sets the condition WrongVoters. Once the condition is True, only a correct snapshot removes it.
 func (i *inspector) recordVoters(ctx context.Context, node Node) {
-	reader, ok := node.(votersReader)
-	if !ok {
-		return
-	}
 	before := i.out.Condition(v1alpha1.ConditionWrongVoters)
 	wereWrong := before != nil && before.Status == metav1.ConditionTrue
-	switch voters, err := reader.Voters(ctx); {
+	switch voters, err := node.Voters(ctx); {
 	case err == nil && voters.AreWrong():
 		p := wrongVotersProblem(voters)
 		if !wereWrong { // An event is too short for the remedy, and could end in the middle of a command.

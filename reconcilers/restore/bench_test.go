@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -66,6 +68,8 @@ func (n *playedNode) JoinsAt(context.Context) ([]string, error) { return n.joins
 // EndpointPort returns a port on which nothing can listen.
 func (n *playedNode) EndpointPort(context.Context) (int, error) { return 0, nil }
 
+func (*playedNode) HasEncryptionKey(context.Context) (bool, error) { return true, nil }
+
 func (n *playedNode) Address() string                          { return n.address }
 func (n *playedNode) VerifyCluster(context.Context) error      { return errors.Join(n.err, n.other) }
 func (n *playedNode) NodeName(context.Context) (string, error) { return n.name, n.err }
@@ -78,12 +82,17 @@ func (n *playedNode) Close() error                              { return nil }
 
 // playedWorker stands for the child.
 type playedWorker struct {
+	changes.Rebuilder
 	inspection snapshot.Inspection
 	err        error
 }
 
 func (p *playedWorker) Inspect(context.Context, string) (snapshot.Inspection, error) {
 	return p.inspection, p.err
+}
+
+func (*playedWorker) Records(context.Context, string, snapshot.Query) iter.Seq2[snapshot.Record, error] {
+	return func(func(snapshot.Record, error) bool) {}
 }
 
 func (p *playedWorker) Reseal(_ context.Context, in, out string, bump int64) (snapshot.Resealed, error) {
@@ -123,7 +132,8 @@ func newBench(t *testing.T, more ...client.Object) *bench {
 		KeyFingerprint: b.key.Fingerprint(), Authorities: snapshot.Fingerprints{Etcd: "sha256:e", K8s: "sha256:k", OS: "sha256:o"}}
 	b.store(shot, b.sealed([]byte("a database of long ago")))
 	b.p = &Preparer{
-		Live: b.r.Live, Plane: b, Hosts: b, Secrets: b.secrets, Worker: b.worker, Events: recorder{b.world}, Clock: b.clock, Log: logr.Discard(), Version: "v1.2.0",
+		EachValue: func(context.Context, *talos.Bundle, string, string, func(string, []byte)) error { return nil },
+		Live:      b.r.Live, Plane: b, Hosts: b, Secrets: b.secrets, Worker: b.worker, Events: recorder{b.world}, Clock: b.clock, Log: logr.Discard(), Version: "v1.2.0",
 		Dial:  func(_ *talos.Bundle, m *v1alpha1.TalosMachine) (Node, error) { return b.nodes[m.Name], nil },
 		Probe: b.probe,
 		Undo:  func(context.Context, Order) (string, error) { return "etcd-20300102T145900Z.snapshot.age", b.undo },

@@ -239,6 +239,7 @@ func (c comparison) Sources() preflight.Sources {
 	secrets, _ := c.secrets(c.t.Context(), nil)
 	return preflight.Sources{
 		Hosting: c.hosting, StoreAt: c.p.StoreAt, Store: c.order.Store, Key: secrets.Key, Authorities: secrets.Authorities, ClusterID: secrets.ClusterID, Probe: c.Probe,
+		EachValue: c.EachValue,
 		Dial: func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
 			return c.nodes[m.Name], c.nodes[m.Name].address, nil
 		},
@@ -267,6 +268,8 @@ func (comparison) KeysNow(context.Context, string) iter.Seq2[etcd.Key, error] {
 func (c comparison) Probe(ctx context.Context, address string) (restore.Probe, error) {
 	return c.probe(ctx, nil, address)
 }
+
+func (comparison) EachValue(context.Context, string, string, func(string, []byte)) error { return nil }
 
 func (comparison) RemoveUnstarted(context.Context, string, uint64) error {
 	return errors.ErrUnsupported

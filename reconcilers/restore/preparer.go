@@ -40,19 +40,9 @@ type Plane interface {
 
 // Node is what preparing asks of a machine. Nothing in it changes one.
 type Node interface {
+	restore.Describer
 	Address() string
-	VerifyCluster(context.Context) error
-	NodeName(context.Context) (string, error)
-	BootID(context.Context) (string, error)
-	HasEtcdData(context.Context) (bool, error)
-	Volumes(context.Context) ([]string, error)
 	Close() error
-}
-
-// Worker opens snapshots in plain in another process.
-type Worker interface {
-	Inspect(ctx context.Context, path string) (snapshot.Inspection, error)
-	Reseal(ctx context.Context, in, out string, bump int64) (snapshot.Resealed, error)
 }
 
 // Secrets are what the secrets bundle gives for snapshots.
@@ -71,11 +61,11 @@ type Preparer struct {
 	// Dial makes a client of a machine and asks nothing yet; Probe asks its etcd.
 	Dial  func(*talos.Bundle, *v1alpha1.TalosMachine) (Node, error)
 	Probe func(ctx context.Context, b *talos.Bundle, address string) (restore.Probe, error)
-	// EachValue reads keys from the etcd of a machine. Without it, only the storage systems' directories are checked for data.
+	// EachValue reads keys from the etcd of a machine.
 	EachValue func(ctx context.Context, b *talos.Bundle, address, prefix string, visit func(key string, value []byte)) error
 	// Secrets derives them from the cluster's bundle.
 	Secrets func(context.Context, *v1alpha1.TalosCluster) (Secrets, error)
-	Worker  Worker
+	Worker  prepare.Worker
 	// Undo takes a snapshot of etcd as it is, in the backup's store, and gives its name.
 	Undo func(ctx context.Context, o Order) (string, error)
 	// Folder is the cluster's in this process.
@@ -171,10 +161,8 @@ func (p *Preparer) gatherFacts(ctx context.Context, o Order, s preflight.Sources
 		return node, node.Address(), nil
 	}
 	s.Probe = func(ctx context.Context, address string) (restore.Probe, error) { return p.Probe(ctx, bundle, address) }
-	if p.EachValue != nil {
-		s.EachValue = func(ctx context.Context, address, prefix string, visit func(string, []byte)) error {
-			return p.EachValue(ctx, bundle, address, prefix, visit)
-		}
+	s.EachValue = func(ctx context.Context, address, prefix string, visit func(string, []byte)) error {
+		return p.EachValue(ctx, bundle, address, prefix, visit)
 	}
 	spec := o.Operation.Spec.EtcdRestore
 	facts := preflight.Gather(ctx, s, preflight.Request{

@@ -126,6 +126,14 @@ func (w *backupWorld) Inspect(_ context.Context, path string) (found snapshot.In
 	return found, err
 }
 
+func (w *backupWorld) InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error) {
+	return w.Inspect(ctx, path)
+}
+
+func (*backupWorld) EventSums(context.Context, string, []int64) (map[int64]snapshot.EventSum, error) {
+	return nil, nil
+}
+
 // gives compares all that a command line gives.
 func (w *backupWorld) gives(code int, stdout, stderr string, args ...string) {
 	w.t.Helper()

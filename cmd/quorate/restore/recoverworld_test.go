@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/talos"
 	"github.com/quorate/quorate/internal/testing/sample"
 )
 
@@ -118,3 +119,20 @@ func (n joinedNode) Reset(context.Context, []string) error {
 }
 
 func (joinedNode) VerifyCluster(context.Context) error { return nil }
+
+func (joinedNode) JoinsAt(context.Context) ([]string, error)              { return nil, nil }
+func (joinedNode) EndpointPort(context.Context) (int, error)              { return 0, nil }
+func (joinedNode) HasEncryptionKey(context.Context) (bool, error)         { return true, nil }
+func (joinedNode) Entries(context.Context, string, int) ([]string, error) { return nil, nil }
+func (joinedNode) Mounts(context.Context) (map[string]string, error)      { return nil, nil }
+func (joinedNode) EtcdImage(context.Context) (string, error)              { return "etcd:v3.6.11", nil }
+func (joinedNode) ClusterName(context.Context) (string, error)            { return "", nil }
+
+func (joinedNode) EtcdFiles(context.Context) ([]talos.EtcdFile, bool, error) {
+	return nil, false, errUnwanted
+}
+func (joinedNode) ReadEtcdFile(context.Context, string) (io.ReadCloser, error) {
+	return nil, errUnwanted
+}
+
+func (*joined) EachValue(context.Context, string, string, func(string, []byte)) error { return nil }

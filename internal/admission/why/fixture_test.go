@@ -101,6 +101,10 @@ func (w worldOf) List(_ context.Context, resource, _ string) ([]any, error) {
 	return items, w.worldErr
 }
 
+func (worldOf) Select(context.Context, string, string, string) ([]any, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func quorate(t *testing.T, text string) *unstructured.Unstructured {
 	t.Helper()
 	o := &unstructured.Unstructured{}

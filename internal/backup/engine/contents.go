@@ -75,9 +75,7 @@ func (c *contents) repository() backup.Repository {
 	r := c.host.Repository()
 	cluster, _ := c.source.Cluster()
 	r.Scratch, r.Owner.EtcdUID, r.Recorded = c.env.Scratch, cluster.Source.EtcdUID, changes.RecordedOf(c.status.Continuous)
-	if worker, ok := c.env.Inspector.(changes.Rebuilder); ok {
-		r.Worker = worker
-	}
+	r.Worker = c.env.Inspector
 	if c.mayBeOtherStore() {
 		r.Recorded = changes.Recorded{}
 	}

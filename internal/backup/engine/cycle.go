@@ -52,10 +52,6 @@ func (e *Engine) Run(ctx context.Context, in Input) (time.Duration, error) {
 
 func (e *Engine) newCycle(in *Input) *cycle {
 	env, settings := &in.Environment, &in.Settings
-	operator, ok := in.Source.(Operator)
-	if !ok {
-		operator = noOperator{}
-	}
 	c := &cycle{in: in, out: &Outcome{EarlierEtcds: in.Status.EarlierEtcds, env: env, store: settings.Store, names: settings.Names}}
 	c.contents = &contents{
 		env: env, settings: settings, host: in.Host, source: in.Source, memory: &e.memory, out: c.out, status: in.Status, saved: in.Saved,
@@ -65,24 +61,24 @@ func (e *Engine) newCycle(in *Input) *cycle {
 		saved: in.Saved, contents: c.contents, engine: e,
 	}
 	c.safety = &safety{
-		env: env, settings: settings, host: in.Host, operator: operator, listener: in.Listener, out: c.out,
+		env: env, settings: settings, host: in.Host, operator: in.Source, listener: in.Listener, out: c.out,
 		status: in.Status, contents: c.contents, continuous: c.continuous,
 	}
 	c.taker = &taker{
-		env: env, settings: settings, host: in.Host, source: in.Source, operator: operator, memory: &e.memory,
+		env: env, settings: settings, host: in.Host, source: in.Source, operator: in.Source, memory: &e.memory,
 		out: c.out, status: in.Status, contents: c.contents, continuous: c.continuous, safety: c.safety,
 	}
 	c.merger = &merger{
-		env: env, settings: settings, source: in.Source, operator: operator, memory: &e.memory, out: c.out,
+		env: env, settings: settings, source: in.Source, operator: in.Source, memory: &e.memory, out: c.out,
 		status: in.Status, saved: in.Saved, contents: c.contents, continuous: c.continuous, safety: c.safety, report: c.report,
 		untilNewWork: c.untilNewWork,
 	}
 	c.pruner = &pruner{
-		host: in.Host, env: env, settings: settings, source: in.Source, operator: operator, memory: &e.memory, out: c.out,
+		host: in.Host, env: env, settings: settings, source: in.Source, operator: in.Source, memory: &e.memory, out: c.out,
 		contents: c.contents, continuous: c.continuous, untilNewWork: c.untilNewWork,
 	}
 	c.verifier = &verifier{
-		env: env, settings: settings, source: in.Source, operator: operator, out: c.out, status: in.Status,
+		env: env, settings: settings, source: in.Source, operator: in.Source, out: c.out, status: in.Status,
 		contents: c.contents, continuous: c.continuous, report: c.report, untilNewWork: c.untilNewWork,
 	}
 	return c

@@ -80,6 +80,8 @@ func (c *testCluster) putSnapshot(t *testing.T, s *memorystore.Store, m snapshot
 // testHost is all that an engine needs, without a Kubernetes client or a resource. Its cluster gives snapshots, but
 // cannot be watched, so a test writes the segments itself.
 type testHost struct {
+	NoOperator
+	changes.Rebuilder
 	Input
 	engine  *Engine
 	store   *memorystore.Store
@@ -169,6 +171,14 @@ func (h *testHost) Members(_ context.Context, m *snapshot.Meta) ([]stored.Source
 func (h *testHost) Inspect(context.Context, string) (snapshot.Inspection, error) {
 	size, sum, err := snapshot.Check(blankSnapshot())
 	return snapshot.Inspection{Revision: h.cluster.Revision, Compacted: h.cluster.Revision, Size: size, Sum: sum}, err
+}
+
+func (h *testHost) InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error) {
+	return h.Inspect(ctx, path)
+}
+
+func (*testHost) EventSums(context.Context, string, []int64) (map[int64]snapshot.EventSum, error) {
+	return nil, nil
 }
 
 func (h *testHost) CurrentKey(context.Context) (*snapshot.Key, error) { return h.cluster.key, nil }

@@ -37,7 +37,7 @@ type Input struct {
 type Environment struct {
 	Clock     clock.PassiveClock
 	Log       logr.Logger
-	Inspector stored.Inspector
+	Inspector changes.Rebuilder
 	// Scratch is the directory for unencrypted snapshots, and Pool divides its space.
 	Scratch string
 	Pool    *snapshot.Pool
@@ -105,8 +105,9 @@ type Listener interface {
 	CurrentKey(context.Context) (*snapshot.Key, error)
 }
 
-// Source is the cluster that is backed up. It may also be an Operator.
+// Source is the cluster that is backed up.
 type Source interface {
+	Operator
 	// Cluster returns false if the cluster does not exist, or Host.Open has not found it.
 	Cluster() (Cluster, bool)
 	// CheckAvailable returns a Problem while no snapshot may be taken or deleted.
@@ -159,7 +160,7 @@ func forbidsDeletions(s Source) bool {
 	return cluster.ForbidsDeletions
 }
 
-// Operator is a Source whose controller asks for snapshots, as that of an Etcd does.
+// Operator is the controller that asks a Source for snapshots, as that of an Etcd does.
 type Operator interface {
 	// Request returns the snapshot that the controller waits for, or nil.
 	Request() *v1alpha1.SnapshotRequest
@@ -175,13 +176,14 @@ type Operator interface {
 	VersionMembers(ctx context.Context, ids []string, meta *snapshot.Meta) ([]stored.Source, error)
 }
 
-type noOperator struct{}
+// NoOperator is the Operator of a Source that has no such controller.
+type NoOperator struct{}
 
-func (noOperator) Request() *v1alpha1.SnapshotRequest                               { return nil }
-func (noOperator) SafetyRequest(context.Context) (*v1alpha1.SnapshotRequest, error) { return nil, nil }
-func (noOperator) IsRestoring(context.Context) (bool, error)                        { return false, nil }
-func (noOperator) IsInTransition(context.Context) bool                              { return false }
-func (noOperator) UnsavedVersion(*backup.Catalog) []string                          { return nil }
-func (noOperator) VersionMembers(context.Context, []string, *snapshot.Meta) ([]stored.Source, error) {
+func (NoOperator) Request() *v1alpha1.SnapshotRequest                               { return nil }
+func (NoOperator) SafetyRequest(context.Context) (*v1alpha1.SnapshotRequest, error) { return nil, nil }
+func (NoOperator) IsRestoring(context.Context) (bool, error)                        { return false, nil }
+func (NoOperator) IsInTransition(context.Context) bool                              { return false }
+func (NoOperator) UnsavedVersion(*backup.Catalog) []string                          { return nil }
+func (NoOperator) VersionMembers(context.Context, []string, *snapshot.Meta) ([]stored.Source, error) {
 	return nil, errors.ErrUnsupported
 }

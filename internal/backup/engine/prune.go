@@ -246,11 +246,10 @@ func (c *pruner) expireAccessNotes(ctx context.Context) {
 
 // sweep aborts the uploads of writers that have died. It needs a permission of its own, and only saves space, so it may fail.
 func (c *pruner) sweep(ctx context.Context) {
-	s, ok := c.contents.repository().Store.(store.Sweeper)
-	if !ok || c.out.Taken == "" {
+	if c.out.Taken == "" {
 		return
 	}
-	if err := s.Sweep(ctx, c.env.Clock.Now().Add(-backup.LeftoverAge)); err != nil {
+	if err := c.contents.repository().Store.Sweep(ctx, c.env.Clock.Now().Add(-backup.LeftoverAge)); err != nil {
 		c.env.Log.Error(err, "could not remove incomplete uploads, which use space in the bucket; "+
 			"the credentials may need s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
 	}

@@ -136,6 +136,10 @@ func (t *truth) Inspect(_ context.Context, path string) (snapshot.Inspection, er
 	}, err
 }
 
+func (t *truth) InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error) {
+	return t.Inspect(ctx, path)
+}
+
 func (t *truth) EventSums(_ context.Context, path string, revisions []int64) (map[int64]snapshot.EventSum, error) {
 	i, s, err := t.open(path)
 	sums := map[int64]snapshot.EventSum{}

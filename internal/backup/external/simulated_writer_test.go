@@ -39,6 +39,7 @@ const simulatedURL = "http://etcd.example.com:2379"
 
 // site is a cluster with its backup, which runs the real engine, recorder and tracker on a clock of its own.
 type site struct {
+	engine.NoOperator
 	*simulation
 	name string
 	// run is guarded by the truth's lock.
@@ -268,6 +269,11 @@ func (s *siteStore) Put(ctx context.Context, name string, r io.Reader) (store.In
 		return store.Info{}, err
 	}
 	return s.Store.Put(ctx, name, bytes.NewReader(data))
+}
+
+// PutIfAbsent ignores the condition, as some servers do.
+func (s *siteStore) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
 }
 
 func (w *site) noteSnapshot(data []byte) error {

@@ -24,16 +24,17 @@ const maxNamed = 5
 
 // Source is the cluster as one survey has found it. Later changes are left to the next cycle. It is an engine.Source.
 type Source struct {
+	engine.NoOperator
 	tracker *Tracker
 	cluster tracked
 }
 
 // Source returns the cluster as it was last seen.
-func (t *Tracker) Source() Source { return Source{t, t.get()} }
+func (t *Tracker) Source() Source { return Source{tracker: t, cluster: t.get()} }
 
 // Survey applies the settings, and asks every endpoint and every known member.
 func (t *Tracker) Survey(ctx context.Context, endpoints []string, access Credentials) Source {
-	return Source{t, t.survey(ctx, func(s *tracked) {
+	return Source{tracker: t, cluster: t.survey(ctx, func(s *tracked) {
 		if !slices.Equal(s.endpoints, endpoints) { // The user may mean another cluster, while the previous one still runs.
 			s.memberURLs, s.confirmed, s.usable = nil, nil, endpoints
 		}

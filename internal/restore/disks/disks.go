@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,14 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/talos"
 )
-
-// Reader is the part of a node's client that reads etcd's files. A node without it counts as unreadable.
-type Reader interface {
-	EtcdFiles(ctx context.Context) (files []talos.EtcdFile, hasData bool, err error)
-	ReadEtcdFile(ctx context.Context, name string) (io.ReadCloser, error)
-}
-
-var _ Reader = (*talos.Restorer)(nil)
 
 // Copier copies disks.
 type Copier struct {
@@ -107,22 +98,18 @@ func (c Copier) HasChanged(ctx context.Context, n restore.Node, was restore.Disk
 	return !isSame, found.Disk, err
 }
 
-func (c Copier) list(ctx context.Context, n restore.Node) (_ Reader, _ files, hasData bool, _ error) {
+func (c Copier) list(ctx context.Context, n restore.Node) (_ restore.NodeClient, _ files, hasData bool, _ error) {
 	client, err := c.Nodes.Node(n.Address)
 	if err != nil {
 		return nil, files{}, false, err
 	}
-	from, ok := client.(Reader)
-	if !ok {
-		return nil, files{}, false, errors.New("this client cannot read files")
-	}
 	// The service comes first, so that a partition that is mounted in between is not missed.
 	notReady := checkMounted(ctx, client, n)
-	listed, hasData, err := from.EtcdFiles(ctx)
+	listed, hasData, err := client.EtcdFiles(ctx)
 	if !hasData {
 		err = cmp.Or(err, notReady)
 	}
-	return from, neededOf(listed), hasData, err
+	return client, neededOf(listed), hasData, err
 }
 
 // checkMounted fails while etcd's own partition, if it has one, may not be mounted, so that its directory looks empty.

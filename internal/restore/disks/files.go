@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -90,7 +91,7 @@ func (f files) logStamp() string {
 
 // download copies the files into dir, and then reads all of them again. Neither the database nor the end of the log has
 // a checksum. If every byte is the same both times, though, the copy is what the disk had between the two reads.
-func (f files) download(ctx context.Context, from Reader, node, dir string) error {
+func (f files) download(ctx context.Context, from restore.NodeClient, node, dir string) error {
 	switch {
 	case len(f.databases) == 0:
 		return errors.New("it has no database")
@@ -128,7 +129,7 @@ func (f files) download(ctx context.Context, from Reader, node, dir string) erro
 }
 
 // read returns the checksum of a file that has its listed size.
-func read(ctx context.Context, from Reader, file talos.EtcdFile, step string, to io.Writer) ([]byte, error) {
+func read(ctx context.Context, from restore.NodeClient, file talos.EtcdFile, step string, to io.Writer) ([]byte, error) {
 	ctx, cancel := progress.WithTimeout(ctx, readPatience)
 	defer cancel()
 	stream, err := from.ReadEtcdFile(ctx, file.Name)

@@ -144,7 +144,7 @@ func TestAliveOutOfReach(t *testing.T) {
 		n.shut[a] = true
 	}
 	plan, err := r.Prepare(t.Context())
-	if err != nil || plan.Alive == nil || len(plan.Alive.Members) != 3 || plan.Alive.Revision != 0 || !slices.Equal(plan.Warnings[1:], []string{withoutCRDs}) {
+	if err != nil || plan.Alive == nil || len(plan.Alive.Members) != 3 || plan.Alive.Revision != 0 || !slices.Equal(plan.Warnings[1:], []string{withoutCRDs, withoutEtcd}) {
 		t.Fatalf("%v, %+v", err, plan)
 	}
 	var text strings.Builder
@@ -178,12 +178,12 @@ func TestLeftOutFromTheBegin(t *testing.T) {
 	must(t, err)
 	plan, err := r.Prepare(t.Context())
 	const want = "node-x (192.0.2.99) was an etcd member when the snapshot was taken, but matches no --node-endpoint. If it is still a control plane node, add its endpoint or exclude it with --without."
-	if err != nil || !slices.Equal(plan.Warnings, []string{want, withoutCRDs}) {
+	if err != nil || !slices.Equal(plan.Warnings, []string{want, withoutCRDs, withoutEtcd}) {
 		t.Errorf("got %v, %q", err, plan.Warnings)
 	}
 	r.Without = []string{"node-x", "192.0.2.13"}
 	plan, err = r.Prepare(t.Context())
-	if err != nil || !slices.Equal(plan.Warnings, []string{withoutCRDs}) {
+	if err != nil || !slices.Equal(plan.Warnings, []string{withoutCRDs, withoutEtcd}) {
 		t.Fatalf("got %v, %q", err, plan.Warnings)
 	}
 	n.mute["192.0.2.13"] = true

@@ -51,6 +51,11 @@ func (s fusedStore) Put(ctx context.Context, name string, r io.Reader) (store.In
 	return s.Store.Put(ctx, name, r)
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (s fusedStore) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
 func (s fusedStore) Create(ctx context.Context, name string, data []byte) (store.Version, error) {
 	if err := s.pass("create " + name); err != nil {
 		return "", err

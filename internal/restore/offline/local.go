@@ -156,12 +156,8 @@ func (r *Recovery) describeLocal(ctx context.Context, p *Plan, facts *preflight.
 func (r *Recovery) clusterName(ctx context.Context, p *Plan) (name string) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	type namer interface {
-		ClusterName(context.Context) (string, error)
-	}
 	for _, n := range p.nodes {
-		client, _ := r.Nodes.Node(n.Address)
-		if node, ok := client.(namer); ok && name == "" {
+		if node, err := r.Nodes.Node(n.Address); err == nil && name == "" {
 			name, _ = node.ClusterName(ctx)
 		}
 	}

@@ -44,14 +44,12 @@ func (r *Recovery) gather(ctx context.Context) (*preflight.Facts, map[string]res
 		request.Machines = append(request.Machines, m)
 	}
 	sources := preflight.Sources{
-		Store: r.Store, Key: r.Key, Authorities: r.Authorities, ClusterID: r.ClusterID, Probe: r.Etcd.Probe, NodeTimeout: lookTimeout,
+		Store: r.Store, Key: r.Key, Authorities: r.Authorities, ClusterID: r.ClusterID, NodeTimeout: lookTimeout,
+		Probe: r.Etcd.Probe, EachValue: r.Etcd.EachValue,
 		Dial: func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
 			api, err := r.Nodes.Node(m.Spec.Endpoint)
 			return api, m.Spec.Endpoint, err
 		},
-	}
-	if reader, ok := r.Etcd.(restore.ValueReader); ok {
-		sources.EachValue = reader.EachValue
 	}
 	return preflight.Gather(ctx, sources, request), <-services
 }

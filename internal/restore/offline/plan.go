@@ -119,10 +119,8 @@ func (r *Recovery) inspect(ctx context.Context, p *Plan) (err error) {
 		defer func() { err = errors.Join(err, release()) }()
 	}
 	p.work.Inspect(ctx)
-	if reader, ok := r.worker().(preflight.RecordReader); ok {
-		for _, d := range p.toSave() {
-			facts.AddCurrentVolumesOf(ctx, reader, p.copyOf(d).Path)
-		}
+	for _, d := range p.toSave() {
+		facts.AddCurrentVolumesOf(ctx, r.worker(), p.copyOf(d).Path)
 	}
 	if err := facts.Err(); err != nil {
 		return fmt.Errorf("%w: %w", ErrBlocked, err)

@@ -22,7 +22,7 @@ func TestPort(t *testing.T) {
 		n.shut["192.0.2.11"], n.up["192.0.2.11"] = tt.shut, tt.up
 		plan, err := r.Prepare(t.Context())
 		must(t, err)
-		tt.want = append(tt.want, withoutCRDs)
+		tt.want = append(tt.want, withoutCRDs, withoutEtcd)
 		if !slices.Equal(plan.Warnings, tt.want) {
 			t.Errorf("shut %t, up %t: got %q, want %q", tt.shut, tt.up, plan.Warnings, tt.want)
 		}

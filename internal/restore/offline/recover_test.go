@@ -22,6 +22,9 @@ const withoutCRDs = "The snapshot lacks CRDs that this version of Quorate requir
 	"talosmachines.quorate.dev, talosoperations.quorate.dev. The controllers cannot start without them. " +
 	"Reinstall this version of Quorate once the Kubernetes API is available."
 
+// withoutEtcd is said if the current volumes cannot be read from any member.
+const withoutEtcd = "The data of volumes that are newer than the snapshot may be erased without being listed: no etcd member responds."
+
 // From bundle and store alone: staged, pinned, wiped, recovered; the marker stays.
 //
 // covers: C-41
@@ -50,6 +53,7 @@ Steps
 
 Warnings
   - ` + withoutCRDs + `
+  - ` + withoutEtcd + `
 
 ` + restoring.ErasedText + `
 

@@ -293,3 +293,13 @@ func world(t *testing.T) (*Recovery, *nodes) {
 }
 
 func (nodeAt) VerifyCluster(context.Context) error { return nil }
+
+func (nodeAt) JoinsAt(context.Context) ([]string, error)              { return nil, nil }
+func (nodeAt) EndpointPort(context.Context) (int, error)              { return 0, nil }
+func (nodeAt) HasEncryptionKey(context.Context) (bool, error)         { return true, nil }
+func (nodeAt) Entries(context.Context, string, int) ([]string, error) { return nil, nil }
+func (nodeAt) Mounts(context.Context) (map[string]string, error)      { return nil, nil }
+func (nodeAt) EtcdImage(context.Context) (string, error)              { return "etcd:v3.7.0", nil }
+func (nodeAt) ClusterName(context.Context) (string, error)            { return "", nil }
+
+func (*nodes) EachValue(context.Context, string, string, func(string, []byte)) error { return nil }

@@ -183,3 +183,10 @@ func failing(fails map[string]error) *beyond {
 	b.fails = fails
 	return b
 }
+
+func (node) JoinsAt(context.Context) ([]string, error)              { return nil, nil }
+func (node) EndpointPort(context.Context) (int, error)              { return 0, nil }
+func (node) HasEncryptionKey(context.Context) (bool, error)         { return true, nil }
+func (node) Entries(context.Context, string, int) ([]string, error) { return nil, nil }
+func (node) Mounts(context.Context) (map[string]string, error)      { return nil, nil }
+func (node) EtcdImage(context.Context) (string, error)              { return "etcd:v3.6.11", nil }

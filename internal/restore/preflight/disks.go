@@ -35,7 +35,7 @@ func (f *Facts) readDisks(ctx context.Context, all bool) {
 	defer cancel()
 	parallel.For(len(f.Nodes), func(i int) {
 		n := &f.Nodes[i]
-		if api, ok := n.api.(restore.DiskReader); ok && n.ControlPlane() && (all || n.Err == nil) {
+		if api := n.api; api != nil && n.ControlPlane() && (all || n.Err == nil) {
 			n.disk.isRead = true
 			n.disk.image, n.disk.imageErr = api.EtcdImage(ctx)
 			n.disk.data, n.disk.dataErr = findData(ctx, api, f.volumes.places)
@@ -55,7 +55,7 @@ func (f *Facts) Recheck(ctx context.Context) error {
 
 // findData returns the places on a node that have data which a restore erases. A place that cannot be read is an error only if the
 // restore erases it, and does not hide the other places.
-func findData(ctx context.Context, api restore.DiskReader, volumes []restoring.Place) (found []restoring.Place, failure error) {
+func findData(ctx context.Context, api restore.Describer, volumes []restoring.Place) (found []restoring.Place, failure error) {
 	listings := listings{api, map[string][]string{}}
 	userVolumes, err := listings.of(ctx, restoring.UserVolumes)
 	if err != nil {
@@ -82,7 +82,7 @@ func findData(ctx context.Context, api restore.DiskReader, volumes []restoring.P
 
 // listings are the directories of one node that have been read.
 type listings struct {
-	api     restore.DiskReader
+	api     restore.Describer
 	entries map[string][]string
 }
 

@@ -127,8 +127,8 @@ func (n *Node) query(ctx context.Context, s Sources, offline bool) {
 	if n.Err == nil {
 		n.Err = restore.Describe(ctx, n.api, &n.Node)
 	}
-	if holder, ok := n.api.(restore.KeyHolder); ok && n.Err == nil {
-		has, err := holder.HasEncryptionKey(ctx) // Only an administrator may read the configuration.
+	if n.Err == nil {
+		has, err := n.api.HasEncryptionKey(ctx) // Only an administrator may read the configuration.
 		n.lacksKey, n.keyErr = err == nil && !has, err
 	}
 	if <-probed; n.EtcdErr == nil {

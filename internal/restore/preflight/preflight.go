@@ -62,7 +62,7 @@ type Sources struct {
 	// Dial returns a client that has not connected yet, and its address. The caller of Gather closes it.
 	Dial  func(*v1alpha1.TalosMachine) (api restore.Describer, address string, err error)
 	Probe func(ctx context.Context, address string) (restore.Probe, error)
-	// EachValue is that of a restore.ValueReader, and may be nil.
+	// EachValue is that of restore.Etcd. It is nil for a plan without access to the nodes.
 	EachValue func(ctx context.Context, address, prefix string, visit func(key string, value []byte)) error
 	// StoreErr says why Store is missing, and BundleErr why Key, Authorities, Dial and Probe are.
 	StoreErr, BundleErr error

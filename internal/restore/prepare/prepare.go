@@ -29,7 +29,8 @@ import (
 
 // Worker opens decrypted snapshots in another process. A snapshot.Worker is one.
 type Worker interface {
-	Inspect(ctx context.Context, path string) (snapshot.Inspection, error)
+	changes.Rebuilder
+	preflight.RecordReader
 	Reseal(ctx context.Context, in, out string, bump int64) (snapshot.Resealed, error)
 }
 
@@ -80,9 +81,7 @@ func (p *Preparation) Announce(ctx context.Context, step string) error {
 // Inspect downloads the snapshot into the folder, and adds its content or the error to the facts.
 func (p *Preparation) Inspect(ctx context.Context) {
 	p.inspect(ctx)
-	if reader, ok := p.Worker.(preflight.RecordReader); ok {
-		p.Facts.AddVolumesOf(ctx, reader, p.downloadPath())
-	}
+	p.Facts.AddVolumesOf(ctx, p.Worker, p.downloadPath())
 }
 
 func (p *Preparation) inspect(ctx context.Context) {
@@ -108,10 +107,7 @@ func (p *Preparation) build(ctx context.Context) (err error) {
 		return err
 	}
 	archive := p.Facts.Archive
-	archive.Scratch, p.usesFolder = filepath.Dir(p.Folder.SnapshotPath()), true
-	if worker, ok := p.Worker.(changes.Rebuilder); ok {
-		archive.Worker = worker
-	}
+	archive.Worker, archive.Scratch, p.usesFolder = p.Worker, filepath.Dir(p.Folder.SnapshotPath()), true
 	p.built, err = archive.Build(ctx, *p.Facts.Point)
 	return err
 }

@@ -12,10 +12,9 @@ import (
 )
 
 // bad is an etcd that makes the job panic.
-type bad struct{ p *process }
+type bad struct{ restore.Etcd }
 
-func (b bad) Probe(context.Context, string) (restore.Probe, error)  { panic("index out of range") }
-func (b bad) RemoveUnstarted(context.Context, string, uint64) error { panic("it is not asked for") }
+func (b bad) Probe(context.Context, string) (restore.Probe, error) { panic("index out of range") }
 
 // A panic, also in one of the questions asked at once, is a final failure in the marker;
 // nothing is tried again before a person says so.

@@ -18,13 +18,14 @@ import (
 
 // far is the machine API of a node as a process sees it.
 type far struct {
-	p *process
-	n *machine
+	restore.NodeClient // A running restore calls only the methods below.
+	p                  *process
+	n                  *machine
 }
 
 func (p *process) Node(address string) (restore.NodeClient, error) {
 	if n := p.w.node(address); n != nil {
-		return far{p, n}, nil
+		return far{p: p, n: n}, nil
 	}
 	return nil, fmt.Errorf("no node has the address %s", address)
 }
@@ -211,7 +212,7 @@ func (p *process) Probe(_ context.Context, address string) (answer restore.Probe
 func (p *process) RemoveUnstarted(_ context.Context, address string, id uint64) error {
 	n := p.w.node(address)
 	return p.do(n.name+"/RemoveUnstarted", fmt.Errorf("remove: %w", context.DeadlineExceeded), func() error {
-		far{p, n}.owns("remove a member")
+		far{p: p, n: n}.owns("remove a member")
 		if n.shut || n.data == nil || !p.w.alive(n.data) {
 			return errNoQuorum
 		}
@@ -223,3 +224,9 @@ func (p *process) RemoveUnstarted(_ context.Context, address string, id uint64) 
 }
 
 func (far) VerifyCluster(context.Context) error { return nil }
+
+func (far) JoinsAt(context.Context) ([]string, error) { return nil, nil }
+
+func (*process) EachValue(context.Context, string, string, func(string, []byte)) error {
+	return errors.ErrUnsupported
+}

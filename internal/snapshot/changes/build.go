@@ -144,19 +144,12 @@ func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snaps
 		return snapshot.Meta{}, err
 	}
 	b := p.Base
-	return stored.Taking{Store: a.Store, Key: a.Key, Inspector: inspected(f.Inspection), Now: d.Now}.StoreFile(ctx, snapshot.Meta{
+	return stored.Taking{Store: a.Store, Key: a.Key, Inspected: &f.Inspection, Now: d.Now}.StoreFile(ctx, snapshot.Meta{
 		Name: snapshot.SnapshotName(at), Time: at, KeyFingerprint: a.Key.Fingerprint(), Quorate: d.Version,
 		Namespace: b.Namespace, Cluster: b.Cluster, TalosClusterID: b.TalosClusterID, Authorities: b.Authorities, Protocols: b.Protocols,
 		EtcdUID: b.EtcdUID, EtcdClusterID: b.EtcdClusterID, DataDisputed: b.DataDisputed, Origin: b.Origin, Compressed: b.Compressed,
 		Derived: &snapshot.Derived{From: b.Name, Token: d.Token, Time: p.Time, UnknownLeases: f.UnknownLeases, UnknownLeaseTTL: f.UnknownLeaseTTL},
 	}, f.Path)
-}
-
-// inspected spares a second inspection of a file.
-type inspected snapshot.Inspection
-
-func (i inspected) Inspect(context.Context, string) (snapshot.Inspection, error) {
-	return snapshot.Inspection(i), nil
 }
 
 // Find returns the newest snapshot that was derived with a token, or false.

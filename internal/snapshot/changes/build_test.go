@@ -178,6 +178,11 @@ func (s overtaken) Put(ctx context.Context, name string, r io.Reader) (store.Inf
 	return s.Store.Put(ctx, name, io.MultiReader(bytes.NewReader(first), r))
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (s overtaken) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
 func (s overtaken) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
 	object, info, err := s.Store.Get(ctx, name)
 	if _, is := snapshot.ParseName(name); is && s.afterGet != nil {

@@ -154,7 +154,7 @@ func (a Archive) merge(ctx context.Context, r Parts, now func() time.Time) (snap
 			}
 			defer func() { _ = f.Erase() }() // The next Spill removes what is left.
 		}
-		taking := stored.Taking{Store: a.Store, Key: a.Key, Inspector: inspected(f.Inspection), Now: now, Origin: r.Signature, MayReplace: func(ctx context.Context) error {
+		taking := stored.Taking{Store: a.Store, Key: a.Key, Inspected: &f.Inspection, Now: now, Origin: r.Signature, MayReplace: func(ctx context.Context) error {
 			current, err := a.readMeta(ctx, r.Name)
 			if err == nil && !bytes.Equal(current, seen) {
 				err = errOvertaken

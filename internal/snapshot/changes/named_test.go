@@ -22,6 +22,11 @@ func (s writeOnce) Put(ctx context.Context, name string, r io.Reader) (store.Inf
 	return s.Store.Put(ctx, name, r)
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (s writeOnce) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
 func TestMergeInAnImmutableStore(t *testing.T) {
 	for name, c := range map[string]struct {
 		upload int

@@ -107,6 +107,11 @@ func (s interrupted) Put(ctx context.Context, name string, r io.Reader) (store.I
 	return s.Store.Put(ctx, name, strings.NewReader(string(data)))
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (s interrupted) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
 func TestMergeIsInterrupted(t *testing.T) {
 	for _, other := range []string{"dies", "is overtaken", "is overwritten"} {
 		for upload := 1; upload <= 2; upload++ {

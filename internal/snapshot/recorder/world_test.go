@@ -141,6 +141,11 @@ func (w *world) Put(ctx context.Context, name string, r io.Reader) (store.Info, 
 	return w.Store.Put(ctx, name, r)
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (w *world) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return w.Put(ctx, name, r)
+}
+
 func (w *world) segments() []changes.Segment {
 	l, err := w.config.Archive.ListSegments(w.t.Context())
 	must(w.t, err)

@@ -50,6 +50,11 @@ func (s sharedPrefix) Put(ctx context.Context, name string, r io.Reader) (store.
 	return s.Stat(ctx, name)
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (s sharedPrefix) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
 func (s sharedPrefix) Stat(_ context.Context, name string) (store.Info, error) {
 	data, ok := s.objects[name]
 	if !ok {

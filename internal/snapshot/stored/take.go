@@ -23,14 +23,12 @@ import (
 // Inspector opens a snapshot in plain, in another process. A snapshot.Worker is one.
 type Inspector interface {
 	Inspect(ctx context.Context, path string) (snapshot.Inspection, error)
-}
-
-// Comparer is an Inspector that also reads the events of single revisions. A snapshot.Worker is one.
-type Comparer interface {
+	// InspectVerified is Inspect for a file whose checksum the caller has verified.
+	InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error)
 	EventSums(ctx context.Context, path string, revisions []int64) (map[int64]snapshot.EventSum, error)
 }
 
-// EventSums reads revisions of the snapshot that is being stored. It returns nil if the Inspector is no Comparer.
+// EventSums reads revisions of the snapshot that is being stored.
 type EventSums func(revisions []int64) (map[int64]snapshot.EventSum, error)
 
 // Taking is how snapshots of one cluster are taken.
@@ -38,6 +36,8 @@ type Taking struct {
 	Store     store.Store
 	Key       *snapshot.Key
 	Inspector Inspector
+	// Inspected, if it is set, is an earlier inspection of the file for StoreFile, and takes the place of Inspector.
+	Inspected *snapshot.Inspection
 	// Scratch is the folder for the snapshot, which is there unencrypted; empty
 	// for the system's.
 	Scratch string
@@ -192,14 +192,16 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 	lineage := meta.Lineage
 	var inspection errgroup.Group
 	inspection.Go(func() (err error) {
-		if found, err = file.inspect(ctx, t.Inspector); err != nil {
+		if found, err = t.inspect(ctx, file); err != nil {
 			return fmt.Errorf("verify %s: %w", meta.Name, err)
 		}
 		if accept != nil {
 			err = accept(withInspection(meta, found))
 		}
 		if err == nil && t.Describe != nil {
-			lineage, err = t.Describe(ctx, withInspection(meta, found), t.eventSums(ctx, file.path))
+			lineage, err = t.Describe(ctx, withInspection(meta, found), func(revisions []int64) (map[int64]snapshot.EventSum, error) {
+				return t.Inspector.EventSums(ctx, file.path, revisions)
+			})
 		}
 		return err
 	})
@@ -246,13 +248,14 @@ func (t Taking) transferFile(ctx context.Context, put putFunc, meta snapshot.Met
 	return stored, nil
 }
 
-func (t Taking) eventSums(ctx context.Context, path string) EventSums {
-	return func(revisions []int64) (map[int64]snapshot.EventSum, error) {
-		if comparer, ok := t.Inspector.(Comparer); ok {
-			return comparer.EventSums(ctx, path, revisions)
-		}
-		return nil, nil
+func (t Taking) inspect(ctx context.Context, file *localFile) (snapshot.Inspection, error) {
+	if t.Inspected == nil {
+		return t.Inspector.InspectVerified(ctx, file.path)
 	}
+	if t.Inspected.Sum != file.sum {
+		return snapshot.Inspection{}, fmt.Errorf("%w: the file is not the one that was inspected", snapshot.ErrDamaged)
+	}
+	return *t.Inspected, nil
 }
 
 // readStamped verifies the object that an earlier attempt has made from the same Origin.

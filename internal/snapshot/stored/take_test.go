@@ -36,6 +36,11 @@ func (s slow) Put(ctx context.Context, name string, r io.Reader) (store.Info, er
 	return s.Store.Put(ctx, name, r)
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (s slow) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
 // open is a snapshot of etcd that is being read.
 type open struct {
 	io.Reader
@@ -56,6 +61,14 @@ func (f found) Inspect(_ context.Context, path string) (snapshot.Inspection, err
 	}
 	size, sum, err := snapshot.Check(file)
 	return snapshot.Inspection{Revision: 7, Size: size, Sum: sum, Members: f.members}, errors.Join(err, file.Close())
+}
+
+func (f found) InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error) {
+	return f.Inspect(ctx, path)
+}
+
+func (found) EventSums(context.Context, string, []int64) (map[int64]snapshot.EventSum, error) {
+	return nil, nil
 }
 
 func must(t *testing.T, err error) {

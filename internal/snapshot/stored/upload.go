@@ -51,19 +51,6 @@ func (f *localFile) read(ctx context.Context, step string, use func(io.Reader) e
 	return use(progress.Reader(ctx, step, info.Size(), file))
 }
 
-// inspect spares a Worker its own pass of SHA-256. Inspector cannot require that method, because the interface is released.
-// Any other inspector may return an earlier result, which has to be of this file.
-func (f *localFile) inspect(ctx context.Context, inspector Inspector) (snapshot.Inspection, error) {
-	if worker, ok := inspector.(*snapshot.Worker); ok {
-		return worker.InspectVerified(ctx, f.path)
-	}
-	found, err := inspector.Inspect(ctx, f.path)
-	if err == nil && found.Sum != f.sum {
-		err = fmt.Errorf("%w: the file is not the one that was inspected", snapshot.ErrDamaged)
-	}
-	return found, err
-}
-
 func (f *localFile) upload(ctx context.Context, to Putter, key *snapshot.Key, meta snapshot.Meta) (sealed snapshot.Sealed, err error) {
 	var info store.Info
 	err = f.read(ctx, "uploading the snapshot", func(plain io.Reader) (err error) {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"k8s.io/utils/clock"
 
@@ -96,6 +97,14 @@ func (s *Store) Put(_ context.Context, name string, r io.Reader) (store.Info, er
 	s.written += info.Size
 	return info, err
 }
+
+// PutIfAbsent ignores the condition, as some servers do.
+func (s *Store) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
+// Sweep implements store.Store.
+func (*Store) Sweep(context.Context, time.Time) error { return nil }
 
 // Get implements store.Store.
 func (s *Store) Get(_ context.Context, name string) (io.ReadCloser, store.Info, error) {

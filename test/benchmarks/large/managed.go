@@ -242,3 +242,11 @@ func (m *managed) scaleIn(ctx context.Context) error {
 		return m.settle(ctx)
 	}, 3, 4)
 }
+
+func (u unchecked) InspectVerified(ctx context.Context, path string) (snapshot.Inspection, error) {
+	return u.Inspect(ctx, path)
+}
+
+func (unchecked) EventSums(context.Context, string, []int64) (map[int64]snapshot.EventSum, error) {
+	return nil, nil
+}

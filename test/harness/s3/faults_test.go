@@ -198,7 +198,7 @@ func TestSweep(t *testing.T) {
 	}
 	sweep := func(before time.Time) (aborted int) {
 		p.Set(nil)
-		if err := s.(store.Sweeper).Sweep(t.Context(), before); err != nil {
+		if err := s.Sweep(t.Context(), before); err != nil {
 			t.Fatal(err)
 		}
 		for _, r := range p.Seen() {

@@ -23,12 +23,12 @@ import (
 func TestSignedLinks(t *testing.T) {
 	o := server.Options(folder())
 	s := open(t, o)
-	if err := s.(store.Checker).CheckLink(t.Context(), "a"); err != nil {
+	if err := s.CheckLink(t.Context(), "a"); err != nil {
 		t.Errorf("check a link before the first object: %v", err)
 	}
 	putAndDownload(t, s, 100)
 	o.SecretAccessKey = "wrong"
-	if err := open(t, o).(store.Checker).CheckLink(t.Context(), "absent"); !errors.Is(err, store.ErrRefused) {
+	if err := open(t, o).CheckLink(t.Context(), "absent"); !errors.Is(err, store.ErrRefused) {
 		t.Errorf("check a link with a wrong signature: %v, want %v", err, store.ErrRefused)
 	}
 }
@@ -57,7 +57,7 @@ func putAndDownload(t *testing.T, s store.Store, size int) {
 // SeaweedFS lists uploads without the time at which they began.
 func TestSweepKeepsARunningUpload(t *testing.T) {
 	p, o := proxy(t, false), server.Options(folder())
-	sweeper := open(t, o).(store.Sweeper)
+	sweeper := open(t, o)
 	p.Set(func(r *http.Request) Fault {
 		if isComplete(r) {
 			if err := sweeper.Sweep(t.Context(), time.Now().Add(-time.Hour)); err != nil {

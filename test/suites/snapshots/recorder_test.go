@@ -45,6 +45,11 @@ func (s *flaky) Put(ctx context.Context, name string, r io.Reader) (store.Info, 
 	return s.Store.Put(ctx, name, r)
 }
 
+// PutIfAbsent ignores the condition, as some servers do.
+func (s *flaky) PutIfAbsent(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	return s.Put(ctx, name, r)
+}
+
 // recorded is a cluster of three with a recorder, and does for that what the manager does.
 type recorded struct {
 	t       *testing.T

@@ -68,3 +68,23 @@ func (d *doorToNode) RemoveMember(ctx context.Context, id uint64) error {
 }
 
 func (d *doorToNode) Close() error { return d.node.Close() }
+
+// The calls below only add to the status, so they are no points at which the controller dies.
+
+func (d *doorToNode) Identity(ctx context.Context) (talos.Identity, error) {
+	return asks(ctx, d.uncounted(), "Identity", d.node.Identity)
+}
+
+func (d *doorToNode) EndpointAddresses(ctx context.Context) ([]string, error) {
+	return asks(ctx, d.uncounted(), "EndpointAddresses", d.node.EndpointAddresses)
+}
+
+func (d *doorToNode) EtcdAddress(ctx context.Context) (string, error) {
+	return asks(ctx, d.uncounted(), "EtcdAddress", d.node.EtcdAddress)
+}
+
+func (d *doorToNode) Voters(ctx context.Context) (talos.Voters, error) {
+	return asks(ctx, d.uncounted(), "Voters", d.node.Voters)
+}
+
+func (d *doorToNode) uncounted() *doorToNode { return &doorToNode{node: d.node, m: d.m} }

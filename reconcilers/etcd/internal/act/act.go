@@ -45,14 +45,9 @@ var (
 type Conn interface {
 	Remove(ctx context.Context, id uint64) error
 	MoveLeader(ctx context.Context, to uint64) error
+	SetPeerURLs(ctx context.Context, id uint64, urls []string) error
 	Close() error
 }
-
-type peerURLSetter interface {
-	SetPeerURLs(ctx context.Context, id uint64, urls []string) error
-}
-
-var _ peerURLSetter = (*etcdclient.Client)(nil)
 
 // Clients are what an Actor needs.
 type Clients struct {

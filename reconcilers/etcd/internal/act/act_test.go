@@ -144,3 +144,7 @@ func TestPodWithNeededDataIsNotStopped(t *testing.T) {
 		}
 	}
 }
+
+func (w *world) SetPeerURLs(context.Context, uint64, []string) error {
+	return w.record("set peer URLs")
+}

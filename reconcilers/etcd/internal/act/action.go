@@ -2,7 +2,6 @@ package act
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -119,14 +118,9 @@ func (a *Action) RemoveMember(ctx context.Context, urls []string, m guard.Member
 	return a.callEtcd(ctx, urls, func(conn Conn) error { return conn.Remove(ctx, m.ID) })
 }
 
-// SetPeerURLs replaces the peer URLs of a member. It returns errors.ErrUnsupported if the connection lacks the method.
+// SetPeerURLs replaces the peer URLs of a member.
 func (a *Action) SetPeerURLs(ctx context.Context, m guard.Member, peerURLs []string) error {
-	return a.callEtcd(ctx, a.actor.state.VoterURLs(), func(conn Conn) error {
-		if setter, ok := conn.(peerURLSetter); ok {
-			return setter.SetPeerURLs(ctx, m.ID, peerURLs)
-		}
-		return errors.ErrUnsupported
-	})
+	return a.callEtcd(ctx, a.actor.state.VoterURLs(), func(conn Conn) error { return conn.SetPeerURLs(ctx, m.ID, peerURLs) })
 }
 
 // TransferLeadership moves leadership to a healthy voter that is not leaving, and reports the result

@@ -5,7 +5,6 @@ package remote
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/netip"
@@ -23,13 +22,17 @@ import (
 
 // Conn is a connection to etcd without the destructive calls.
 type Conn interface {
+	Maintainer
+	Comparer
+	Authenticator
 	View(ctx context.Context) (*etcdclient.View, error)
 	Lock(ctx context.Context) (unlock func() error, err error)
+	Freeze(context.Context) error
+	Thaw(context.Context) error
 	Close() error
 }
 
-// Maintainer has the optional methods of a Conn. Without them, an Etcd is never compacted,
-// defragmented or downgraded.
+// Maintainer compacts, defragments and downgrades a member.
 type Maintainer interface {
 	Compact(context.Context) (revision int64, err error)
 	RefreshSize(context.Context) error
@@ -40,13 +43,7 @@ type Maintainer interface {
 	PadLog(ctx context.Context, entries int) error
 }
 
-// Freezer has the optional methods of a Conn without which writes continue during a safety snapshot.
-type Freezer interface {
-	Freeze(context.Context) error
-	Thaw(context.Context) error
-}
-
-// Comparer has the optional methods of a Conn without which the members' data is never compared.
+// Comparer reads what a comparison of the members' data needs.
 type Comparer interface {
 	Revision(context.Context) (int64, error)
 	CompactedRevision(context.Context) (int64, error)
@@ -54,20 +51,13 @@ type Comparer interface {
 	HasKeys(ctx context.Context, revision int64) (bool, error)
 }
 
-// Authenticator has the optional methods of a Conn without which spec.etcd.auth has no effect.
+// Authenticator reads and changes etcd's users and roles.
 type Authenticator interface {
 	AuthStatus(context.Context) (enabled bool, revision uint64, err error)
 	Accounts(context.Context) (etcdclient.Accounts, error)
 	CheckPassword(ctx context.Context, user, password string) (matches bool, err error)
 	ChangeAuth(context.Context, etcdclient.AuthChange) error
 }
-
-var (
-	_ Authenticator = (*etcdclient.Client)(nil)
-	_ Maintainer    = (*etcdclient.Client)(nil)
-	_ Freezer       = (*etcdclient.Client)(nil)
-	_ Comparer      = (*etcdclient.Client)(nil)
-)
 
 // Client calls the members of one Etcd, for one reconcile.
 type Client struct {
@@ -125,35 +115,31 @@ func Close(conn io.Closer) { _ = conn.Close() }
 
 // Maintain makes a maintenance call at one member.
 func (c *Client) Maintain(ctx context.Context, at guard.Member, call func(Maintainer) error) error {
-	return callOptional(ctx, c, c.State.View.ClientURLs[at.ID], call)
+	return c.withConn(ctx, c.State.View.ClientURLs[at.ID], func(conn Conn) error { return call(conn) })
 }
 
 // SetFrozen makes the cluster reject or accept writes.
 func (c *Client) SetFrozen(ctx context.Context, frozen bool) error {
-	return callOptional(ctx, c, c.State.VoterURLs(), func(f Freezer) error {
+	return c.withConn(ctx, c.State.VoterURLs(), func(conn Conn) error {
 		if frozen {
-			return f.Freeze(ctx)
+			return conn.Freeze(ctx)
 		}
-		return f.Thaw(ctx)
+		return conn.Thaw(ctx)
 	})
 }
 
 // Authenticate makes calls about etcd's authentication at a voter.
 func (c *Client) Authenticate(ctx context.Context, call func(Authenticator) error) error {
-	return callOptional(ctx, c, c.State.VoterURLs(), call)
+	return c.withConn(ctx, c.State.VoterURLs(), func(conn Conn) error { return call(conn) })
 }
 
-// callOptional returns errors.ErrUnsupported if the connection lacks the methods.
-func callOptional[Methods any](ctx context.Context, c *Client, urls []string, call func(Methods) error) error {
+func (c *Client) withConn(ctx context.Context, urls []string, call func(Conn) error) error {
 	conn, err := Connect(ctx, c, c.Dial, urls)
 	if err != nil {
 		return err
 	}
 	defer Close(conn)
-	if m, ok := conn.(Methods); ok {
-		return call(m)
-	}
-	return errors.ErrUnsupported
+	return call(conn)
 }
 
 // Compare connects to each of the members, and passes the connections in the same order.
@@ -165,11 +151,7 @@ func (c *Client) Compare(ctx context.Context, view *etcdclient.View, members []g
 			return err
 		}
 		defer Close(conn)
-		comparer, ok := conn.(Comparer)
-		if !ok {
-			return errors.ErrUnsupported
-		}
-		comparers = append(comparers, comparer)
+		comparers = append(comparers, conn)
 	}
 	return call(comparers)
 }

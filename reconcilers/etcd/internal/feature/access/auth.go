@@ -64,7 +64,7 @@ func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 		r.Memory.authChecked, r.Memory.authRevision, r.Memory.authCheckedAt = settings, revision, s.Clock.Now()
 		return nil
 	})
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err != nil {
 		r.fail("Cannot apply spec.etcd.auth: " + diagnose.CallFailure(err.Error()) + ". Quorate will retry.")
 		return nil
 	}

@@ -2,7 +2,6 @@ package integrity
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -59,7 +58,7 @@ func (r *Reconciler) compareSource(ctx context.Context, source *etcdclient.View)
 		return err
 	})
 	switch verdict := guard.CompareData(samples, len(voters)); {
-	case verdict.Identical, errors.Is(err, errors.ErrUnsupported): // A program has supplied connections that never compare data.
+	case verdict.Identical:
 		return sourceComparison{}
 	case err != nil:
 		return sourceComparison{failure: diagnose.CallFailure(err.Error())}

@@ -118,7 +118,7 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 	if action == nil {
 		return err
 	}
-	if err := r.freeSpace(ctx, action, full); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := r.freeSpace(ctx, action, full); err != nil {
 		r.Out.Log.Info("cannot free space in the database", "why", err.Error())
 		what := "Compaction or disarming the alarm"
 		if failed, ok := errors.AsType[defragmentError](err); ok {
@@ -236,7 +236,7 @@ func (r *Reconciler) refreshSizes(ctx context.Context) {
 			return
 		}
 		err := r.Remote.Maintain(ctx, m, func(m remote.Maintainer) error { return m.RefreshSize(ctx) })
-		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		if err != nil {
 			r.Out.Log.Info("cannot refresh the size of a database", "member", m.Label(), "why", err.Error())
 		}
 	})

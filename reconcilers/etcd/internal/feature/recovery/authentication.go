@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -47,7 +46,7 @@ func (c checks) readAuthentication(ctx context.Context) replacing.Result {
 	switch {
 	case err == nil:
 		status.AuthenticationEnabled = isEnabled
-	case errors.Is(err, errors.ErrUnsupported), c.chosen.AuthEnabled, c.operation.Spec.Restore.AllowDisablingAuthentication:
+	case c.chosen.AuthEnabled, c.operation.Spec.Restore.AllowDisablingAuthentication:
 	default:
 		return c.inconclusive("Quorate cannot tell whether etcd requires authentication: " + conditions.OneLine(err))
 	}

@@ -3,7 +3,6 @@ package upgrade
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -125,7 +124,7 @@ func (r *Reconciler) EndDowngrade(ctx context.Context) error {
 	}
 	r.holdRelease("Ending the etcd downgrade.")
 	err := r.Remote.Maintain(ctx, r.State.Leader(), func(m remote.Maintainer) error { return m.EndDowngrade(ctx) })
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err != nil {
 		r.Out.Log.Info("cannot end the downgrade", "why", err.Error())
 		r.Out.Fail(v1alpha1.ErrVersion, "Cannot end the downgrade: "+diagnose.CallFailure(err.Error())+". Quorate will retry.")
 		return nil
