@@ -39,20 +39,6 @@ func CompareScaleIn(s Sizes, leftover bool) Outcome {
 	return Finish
 }
 
-// CompareScaleOut compares a recorded scale-out, or a join, with the world. missing
-// is set if a member in range is no started voter yet.
-func CompareScaleOut(s Sizes, missing bool) Outcome {
-	switch {
-	case s.Spec == 0:
-		return Rest
-	case s.Spec < s.StatefulSet:
-		return Recompute
-	case s.Spec > s.StatefulSet || missing:
-		return Proceed
-	}
-	return Finish
-}
-
 // CompareBootstrapRemoval compares a recorded removal of source members with the
 // world: those recorded as joined, and the names that the spec lists now.
 func CompareBootstrapRemoval(s Sizes, joined, listed []string) Outcome {

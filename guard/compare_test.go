@@ -5,25 +5,22 @@ import "testing"
 //
 func TestCompareScaling(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		sizes   Sizes
-		pending bool
-		in, out Outcome // pending: a leftover, or a member that is missing
+		name     string
+		sizes    Sizes
+		leftover bool
+		want     Outcome
 	}{
-		{"lower than the StatefulSet", Sizes{3, 5}, false, Proceed, Recompute},
-		{"lower, with members beyond", Sizes{3, 5}, true, Proceed, Recompute},
-		{"equal", Sizes{3, 3}, false, Finish, Finish},
-		{"equal, and something is pending", Sizes{3, 3}, true, Proceed, Proceed},
-		{"higher", Sizes{5, 3}, false, Recompute, Proceed},
-		{"higher, and something is pending", Sizes{5, 3}, true, Recompute, Proceed},
-		{"hibernating", Sizes{0, 3}, true, Rest, Rest},
-		{"hibernated", Sizes{0, 0}, false, Rest, Rest},
+		{"lower than the StatefulSet", Sizes{3, 5}, false, Proceed},
+		{"lower, with members beyond", Sizes{3, 5}, true, Proceed},
+		{"equal", Sizes{3, 3}, false, Finish},
+		{"equal, with members beyond", Sizes{3, 3}, true, Proceed},
+		{"higher", Sizes{5, 3}, false, Recompute},
+		{"higher, with members beyond", Sizes{5, 3}, true, Recompute},
+		{"hibernating", Sizes{0, 3}, true, Rest},
+		{"hibernated", Sizes{0, 0}, false, Rest},
 	} {
-		if got := CompareScaleIn(c.sizes, c.pending); got != c.in {
-			t.Errorf("%s: a scale-in is to %s, not to %s", c.name, c.in, got)
-		}
-		if got := CompareScaleOut(c.sizes, c.pending); got != c.out {
-			t.Errorf("%s: a scale-out is to %s, not to %s", c.name, c.out, got)
+		if got := CompareScaleIn(c.sizes, c.leftover); got != c.want {
+			t.Errorf("%s: a scale-in is to %s, not to %s", c.name, c.want, got)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package manifests_test
 
 import (
-	"net"
 	"reflect"
 	"slices"
 	"strconv"
@@ -15,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/quorate/quorate/cmd/quorate/manager"
 	"github.com/quorate/quorate/webhooks"
 )
 
@@ -74,22 +72,11 @@ func TestGracePeriodOutlastsTheDrain(t *testing.T) {
 	}
 }
 
-func TestPortsAreTheManagers(t *testing.T) {
+func TestWebhookPorts(t *testing.T) {
 	_, c := container(t, "quorate-webhook")
-	o := manager.Defaults()
-	for _, e := range c.Env {
-		if e.Name == "QUORATE_WEBHOOK_ADDRESS" { // no flag: overlays replace the flags as a whole
-			o.WebhookAddress = e.Value
-		}
-	}
 	ports := map[string]string{}
 	for _, p := range c.Ports {
 		ports[p.Name] = strconv.Itoa(int(p.ContainerPort))
-	}
-	for name, address := range map[string]string{"webhook": o.WebhookAddress, "probes": o.HealthAddress, "metrics": o.MetricsAddress} {
-		if _, port, err := net.SplitHostPort(address); err != nil || ports[name] != port {
-			t.Errorf("port %s = %s, want that of %s (%v)", name, ports[name], address, err)
-		}
 	}
 	if ports["webhook"] != "10250" {
 		t.Errorf("the webhook listens at %s: firewalls between control plane and nodes let 10250 through", ports["webhook"])

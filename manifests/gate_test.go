@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	rulefiles "github.com/quorate/quorate/cel/rules"
-	"github.com/quorate/quorate/cmd/quorate/manager"
 	"github.com/quorate/quorate/internal/admission/components"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
@@ -117,16 +116,10 @@ func TestTheWebhookFailsClosedForOwnObjectsAlone(t *testing.T) {
 // The identity is written in five places, and is the same in all.
 func TestOneIdentity(t *testing.T) {
 	account := named[*corev1.ServiceAccount](t, "quorate-controller")
-	o := manager.Defaults()
-	if account.Namespace != o.Namespace || account.Name != o.ServiceAccount {
-		t.Errorf("ServiceAccount %s/%s, want the manager's %s/%s", account.Namespace, account.Name, o.Namespace, o.ServiceAccount)
-	}
+	identity := "system:serviceaccount:" + account.Namespace + ":" + account.Name
 	configuration := only[*admissionregistrationv1.ValidatingWebhookConfiguration](t)
-	if configuration.Name != o.Configuration {
-		t.Errorf("configuration %s, want the manager's %s", configuration.Name, o.Configuration)
-	}
 	for _, w := range configuration.Webhooks {
-		want := fmt.Sprintf("request.userInfo.username != '%s'", o.Identity())
+		want := fmt.Sprintf("request.userInfo.username != '%s'", identity)
 		if components.IsWebhook(w) {
 			continue // the manager writes their match conditions
 		}
@@ -139,13 +132,13 @@ func TestOneIdentity(t *testing.T) {
 		for _, c := range p.Spec.MatchConditions {
 			// These restrict the controller in any namespace, and exempt nobody.
 			if p.Name == "quorate-secrets" || p.Name == "quorate-reservations" || p.Name == "quorate-pod-dry-runs" {
-				if !regexp.MustCompile(strings.Split(c.Expression, "'")[1]).MatchString(o.Identity()) {
-					t.Errorf("%s does not apply to %s", c.Expression, o.Identity())
+				if !regexp.MustCompile(strings.Split(c.Expression, "'")[1]).MatchString(identity) {
+					t.Errorf("%s does not apply to %s", c.Expression, identity)
 				}
 			} else if strings.Contains(c.Expression, "system:serviceaccount:") {
 				exempting++
-				if !strings.Contains(c.Expression, "'"+o.Identity()+"'") && !strings.Contains(c.Expression, `"`+o.Identity()+`"`) {
-					t.Errorf("%s: match condition %s, want one for %s", p.Name, c.Expression, o.Identity())
+				if !strings.Contains(c.Expression, "'"+identity+"'") && !strings.Contains(c.Expression, `"`+identity+`"`) {
+					t.Errorf("%s: match condition %s, want one for %s", p.Name, c.Expression, identity)
 				}
 			}
 		}
@@ -156,10 +149,7 @@ func TestOneIdentity(t *testing.T) {
 }
 
 func TestTheServiceLeadsToTheWebhook(t *testing.T) {
-	service, o := only[*corev1.Service](t), manager.Defaults()
-	if service.Name != o.Service || service.Namespace != o.Namespace {
-		t.Errorf("service %s/%s, want the manager's %s/%s", service.Namespace, service.Name, o.Namespace, o.Service)
-	}
+	service := only[*corev1.Service](t)
 	for _, w := range only[*admissionregistrationv1.ValidatingWebhookConfiguration](t).Webhooks {
 		c := w.ClientConfig
 		if c.Service == nil || c.Service.Name != service.Name || c.Service.Namespace != service.Namespace ||

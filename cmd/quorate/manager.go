@@ -19,7 +19,7 @@ import (
 
 	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/manager"
+	"github.com/quorate/quorate/cmd/quorate/internal/manager"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/operate"
 )

@@ -176,10 +176,3 @@ func WipeSteps(host string) []v1alpha1.ProblemStep {
 		{Text: "Only if they allow it, and ETCD is no partition, wipe " + host, Command: WipeCommand(host)},
 	}
 }
-
-// WipeAdvice has the commands of WipeSteps in two sentences.
-func WipeAdvice(host string) string {
-	steps := WipeSteps(host)
-	return fmt.Sprintf("If `%s` lists ETCD as a partition, run `%s`. Otherwise, run `%s`.",
-		steps[0].Command, steps[1].Command, steps[2].Command)
-}

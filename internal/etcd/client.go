@@ -148,14 +148,6 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Via is the same cluster through other endpoints: those of the members that stay,
-// so that no call goes through one that leaves.
-func (c *Client) Via(ctx context.Context, endpoints []string) (*Client, error) {
-	o := c.options
-	o.Endpoints = slices.Clone(endpoints)
-	return New(ctx, o)
-}
-
 // listAttempts bounds how many elections one member list outlasts.
 const listAttempts = 3
 

@@ -120,13 +120,3 @@ func certificate(crt string) (string, error) {
 	}
 	return fingerprint(block.Bytes), nil
 }
-
-// Changed names the authorities that are others now: "etcd", "k8s", "os".
-func (f Fingerprints) Changed(now Fingerprints) (names []string) {
-	for _, a := range []struct{ name, then, now string }{{"etcd", f.Etcd, now.Etcd}, {"k8s", f.K8s, now.K8s}, {"os", f.OS, now.OS}} {
-		if a.then != a.now {
-			names = append(names, a.name)
-		}
-	}
-	return names
-}

@@ -158,11 +158,8 @@ func TestAuthorities(t *testing.T) {
 	}
 	now, err := Authorities(changedBundle(t, func(certs map[string]any) { certs["k8s"] = certs["etcd"] }))
 	must(t, err)
-	if got := then.Changed(now); len(got) != 1 || got[0] != "k8s" {
-		t.Errorf("changed: %q, want k8s", got)
-	}
-	if got := then.Changed(then); got != nil {
-		t.Errorf("changed: %q, want none", got)
+	if now.K8s == then.K8s || now.Etcd != then.Etcd || now.OS != then.OS {
+		t.Errorf("got %+v, want only another k8s than in %+v", now, then)
 	}
 	for _, tt := range []struct {
 		crt  any

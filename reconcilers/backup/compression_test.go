@@ -8,13 +8,14 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
 // isCompressed goes by what age -d gives.
 func (w *world) isCompressed(b v1alpha1.Backup, name string) bool {
-	keys, err := KeysOfBackup(w.t.Context(), w.api, b)
+	keys, err := keyring.OfBackup(w.t.Context(), w.api, b)
 	must(w.t, err)
 	object, _, err := store.ReadSmall(w.t.Context(), w.disk, name)
 	must(w.t, err)

@@ -10,7 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -78,7 +80,7 @@ func play(t *testing.T, killAt int, after bool) []string {
 // whole checks that every snapshot that has something beside it can be read.
 func (w *world) whole() {
 	w.t.Helper()
-	seen, err := Read(w.t.Context(), w.disk, "default", "quay", "")
+	seen, err := backup.Open(w.disk, nil, changes.Owner{Namespace: "default", Cluster: "quay", TalosClusterID: backup.AnyTalosCluster}).List(w.t.Context())
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -87,15 +89,15 @@ func (w *world) whole() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	for _, e := range seen.Whole {
+	for _, e := range seen.Taken {
 		w.verifies(key, e)
 	}
-	if len(seen.Whole) < 2 {
-		w.t.Errorf("only %d snapshots are whole", len(seen.Whole))
+	if len(seen.Taken) < 2 {
+		w.t.Errorf("only %d snapshots are whole", len(seen.Taken))
 	}
 }
 
-func (w *world) verifies(key *snapshot.Key, e Entry) {
+func (w *world) verifies(key *snapshot.Key, e backup.Entry) {
 	w.t.Helper()
 	r, _, err := w.disk.Get(w.t.Context(), e.Name)
 	if err != nil {

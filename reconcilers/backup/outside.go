@@ -4,10 +4,7 @@ import (
 	"context"
 	"io"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -29,9 +26,6 @@ type Source func(context.Context, *talos.Bundle, *v1alpha1.TalosMachine) (io.Rea
 
 // Stores opens the store of a backup; store.ErrSettings if it cannot be.
 type Stores func(context.Context, *v1alpha1.TalosEtcdBackup) (store.Store, error)
-
-// StoresBy reads credentials with a reader that asks the API server itself.
-func StoresBy(live client.Reader) Stores { return keyring.Lender(nil).Stores(live) }
 
 // SourceBy streams from nodes.
 func SourceBy(a *controlplane.Access) Source {

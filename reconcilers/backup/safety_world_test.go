@@ -19,6 +19,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -180,13 +182,13 @@ func (w *safetyWorld) firstPart() string {
 	if len(others) != 1 || !others[0].FirstPart || others[0].Imported || others[0].IsTaken() {
 		w.t.Fatalf("the other snapshots are %+v", others)
 	}
-	keys, err := KeysOfBackup(w.t.Context(), w.api, b)
+	keys, err := keyring.OfBackup(w.t.Context(), w.api, b)
 	must(w.t, err)
-	seen, err := ReadProved(w.t.Context(), w.disk, b, keys)
+	seen, err := backup.OpenFor(b, w.disk, keys).List(w.t.Context())
 	must(w.t, err)
-	isIt := func(e Entry) bool { return e.Name == others[0].Name }
-	if !slices.ContainsFunc(seen.NotTaken, isIt) || slices.ContainsFunc(seen.Whole, isIt) {
-		w.t.Errorf("the catalog has %+v and %+v", seen.Whole, seen.NotTaken)
+	isIt := func(e backup.Entry) bool { return e.Name == others[0].Name }
+	if !slices.ContainsFunc(seen.Others(), isIt) || slices.ContainsFunc(seen.Listed(), isIt) {
+		w.t.Errorf("the catalog has %+v and %+v", seen.Listed(), seen.Others())
 	}
 	return others[0].Name
 }

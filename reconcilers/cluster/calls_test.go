@@ -9,6 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // call is one that leaves the process.
@@ -73,8 +76,8 @@ func (w *world) client() client.Client {
 }
 
 // lock names the calls of a hold; the Lease behind it is a real one.
-func (w *world) lock(take Lock) Lock {
-	return func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error) {
+func (w *world) lock(take cycle.Lock) cycle.Lock {
+	return func(ctx context.Context, cluster types.NamespacedName, operation string) (*lease.Held, error) {
 		if w.dead {
 			return nil, errKilled
 		}

@@ -72,7 +72,7 @@ func nextToDefragment(members []guard.Member, done []v1alpha1.HexID) (guard.Memb
 type defragmenter struct {
 	cycle    *clusterCycle
 	maintain func(context.Context, etcd.Options) (Maintainer, error)
-	lock     Lock
+	lock     cycle.Lock
 	// ready is set if the next step of a defragmentation may run now.
 	ready bool
 }

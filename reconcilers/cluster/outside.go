@@ -3,14 +3,10 @@ package cluster
 import (
 	"context"
 
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
-	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Plane is the control plane of a TalosCluster as it is now.
@@ -45,15 +41,3 @@ func DialBy(a *controlplane.Access) Dial {
 		return node, nil
 	}
 }
-
-// Gate blocks irreversible actions while a restore is in progress.
-type Gate cycle.Gate
-
-// Hold is a cluster's lock while this process holds it.
-type Hold cycle.Hold
-
-// Lock takes a cluster's lock. It fails with lease.ErrHeld if somebody else has it.
-type Lock func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error)
-
-// LockBy returns a Lock that takes Leases.
-func LockBy(l *lease.Locks) Lock { return cycle.LockBy[Hold](l) }

@@ -39,12 +39,12 @@ type Reconciler struct {
 	// Maintain connects to one etcd member. If it is nil, a real client is used.
 	Maintain func(context.Context, etcd.Options) (Maintainer, error)
 	// Lock takes a cluster's lock.
-	Lock Lock
+	Lock cycle.Lock
 	// Home is the namespace of the manager, which has a Lease of its own there.
 	Home string
 	// Gate holds removals up while a restore is on its way; nil where nothing is ever
 	// restored.
-	Gate Gate
+	Gate cycle.Gate
 	// Grace is how long a member that no machine explains may be listed before it is
 	// told of, or removed again; 0 is DefaultGrace.
 	Grace time.Duration

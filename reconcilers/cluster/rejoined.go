@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
@@ -25,7 +26,7 @@ const readTimeout = 5 * time.Second
 type rejoinedRemover struct {
 	cycle *clusterCycle
 	dial  Dial
-	lock  Lock
+	lock  cycle.Lock
 }
 
 // removeRejoined removes at most one member. If it cannot, the status says why.
@@ -81,7 +82,7 @@ func (r *rejoinedRemover) remove(ctx context.Context, target guard.Member) error
 	return r.removeThroughSurvivor(ctx, hold, target)
 }
 
-func (r *rejoinedRemover) removeThroughSurvivor(ctx context.Context, hold Hold, target guard.Member) error {
+func (r *rejoinedRemover) removeThroughSurvivor(ctx context.Context, hold cycle.Hold, target guard.Member) error {
 	c := r.cycle
 	through, skipped, err := c.actor.RemoveThroughSurvivor(ctx, hold, removal.Survivors{
 		Machines: c.machines, Members: c.view.Members, ReadTimeout: readTimeout,

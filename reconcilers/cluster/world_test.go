@@ -110,7 +110,7 @@ func (w *world) restart() {
 	locks := &lease.Locks{Live: reader, Client: reader, Clock: w.clock, Identity: "quorate-controllers"}
 	w.r = &Reconciler{
 		Client: reader, Live: reader, Events: recorder{w}, Clock: w.clock, Log: testr.New(w.t),
-		Plane: plane{w}, Dial: w.dial, Maintain: w.maintain, Lock: w.lock(LockBy(locks)),
+		Plane: plane{w}, Dial: w.dial, Maintain: w.maintain, Lock: w.lock(locks.Take),
 	}
 }
 

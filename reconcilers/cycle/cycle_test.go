@@ -80,13 +80,13 @@ func TestLongEventEndsWithAWholeCharacter(t *testing.T) {
 }
 
 func TestStepsEndAtTheFirstError(t *testing.T) {
-	step := func(name string, err error) Step[*string] {
-		return Step[*string]{name, func(ran *string, _ context.Context) error { *ran += name; return err }}
-	}
 	f, _, _ := begin(t)
 	for cause, want := range map[error]string{ErrOver: "<nil>", errors.New("refused"): "b: refused"} {
 		var ran string
-		_, err := f.Result(Run(t.Context(), &ran, step("a", nil), step("b", cause), step("c", nil)))
+		step := func(name string, err error) func(context.Context) error {
+			return func(context.Context) error { ran += name; return err }
+		}
+		_, err := f.Result(Steps{{"a", step("a", nil)}, {"b", step("b", cause)}, {"c", step("c", nil)}}.Run(t.Context()))
 		if ran != "ab" || fmt.Sprint(err) != want {
 			t.Errorf("the steps %q ran and ended with %v, want ab and %s", ran, err, want)
 		}

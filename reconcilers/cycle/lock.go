@@ -17,17 +17,8 @@ type Hold interface {
 	Release(context.Context) error
 }
 
-// LockBy returns a function that acquires a cluster's Lease. H is the reconciler's own exported equivalent of
-// Hold, which is part of its public API.
-func LockBy[H Hold](l *lease.Locks) func(context.Context, types.NamespacedName, string) (H, error) {
-	return func(ctx context.Context, cluster types.NamespacedName, operation string) (none H, _ error) {
-		held, err := l.Take(ctx, cluster, operation)
-		if err != nil {
-			return none, err
-		}
-		return Hold(held).(H), nil
-	}
-}
+// Lock acquires a cluster's lock, as lease.Locks.Take does. It fails with lease.ErrHeld if somebody else has the lock.
+type Lock func(ctx context.Context, cluster types.NamespacedName, operation string) (*lease.Held, error)
 
 // renewInterval is how often KeepLock renews the lock.
 const renewInterval = 5 * time.Second

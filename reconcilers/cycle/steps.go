@@ -28,22 +28,3 @@ func (steps Steps) Run(ctx context.Context) error {
 	}
 	return nil
 }
-
-// Step is a step that is a method of C.
-//
-// Deprecated: Use Steps.
-type Step[C any] struct {
-	Name string
-	Do   func(C, context.Context) error
-}
-
-// Run runs steps on c.
-//
-// Deprecated: Use Steps.Run.
-func Run[C any](ctx context.Context, c C, steps ...Step[C]) error {
-	bound := make(Steps, len(steps))
-	for i, s := range steps {
-		bound[i].Name, bound[i].Do = s.Name, func(ctx context.Context) error { return s.Do(c, ctx) }
-	}
-	return bound.Run(ctx)
-}

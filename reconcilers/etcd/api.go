@@ -27,22 +27,13 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-const (
-	// ManagedBy is the value of the label app.kubernetes.io/managed-by.
-	ManagedBy = render.ManagedBy
-	// DefaultVersion is the etcd release that new Etcds got in release 8b7e0f1.
-	//
-	// Deprecated: The default follows etcd's patch releases. status.version has the release of an Etcd.
-	DefaultVersion = "3.6.14"
-	// DefaultLearnerGrace is how long a learner whose pod cannot run may keep other members from
-	// joining. etcd allows only one learner at a time.
-	DefaultLearnerGrace = 2 * time.Minute
-)
+// DefaultLearnerGrace is how long a learner whose pod cannot run may keep other members from
+// joining. etcd allows only one learner at a time.
+const DefaultLearnerGrace = 2 * time.Minute
 
 // Reconciler reconciles Etcds.
 type Reconciler struct {
@@ -57,8 +48,8 @@ type Reconciler struct {
 	LearnerGrace time.Duration
 	// Dial connects to etcd. If it is nil, the real client is used.
 	Dial Dial
-	// Gate may be nil if Kubernetes is never restored.
-	Gate Gate
+	// Gate is the restore interlock. It may be nil if Kubernetes is never restored.
+	Gate cycle.Gate
 	// Recovery turns on everything that needs the kinds EtcdBackup and EtcdOperation: restores,
 	// recoveries, and snapshots before changes.
 	Recovery bool
@@ -103,9 +94,6 @@ type Cluster interface {
 
 // Dial connects to a cluster.
 type Dial func(ctx context.Context, o etcdclient.Options) (Cluster, error)
-
-// Gate is the restore interlock. It holds back destructive actions while Kubernetes is being restored.
-type Gate cycle.Gate
 
 // Metrics are the reconciler's Prometheus metrics. A nil Metrics records nothing.
 type Metrics struct{ collectors *metrics.Metrics }

@@ -43,7 +43,7 @@ func Scheme() (*runtime.Scheme, error) {
 // CacheOptions keep what is not ours out of memory: of a large cluster's pods the
 // reconciler needs a few.
 func CacheOptions() cache.Options {
-	ours := cache.ByObject{Label: labels.SelectorFromSet(labels.Set{render.LabelManagedBy: ManagedBy})}
+	ours := cache.ByObject{Label: labels.SelectorFromSet(labels.Set{render.LabelManagedBy: render.ManagedBy})}
 	return cache.Options{
 		DefaultTransform: cache.TransformStripManagedFields(),
 		ByObject: map[client.Object]cache.ByObject{

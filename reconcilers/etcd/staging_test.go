@@ -101,7 +101,7 @@ func TestStagingNeedsTheRoomThatThePlanSays(t *testing.T) {
 	for spare, cluster := range map[int64]rejoin.ID{0: stagedCluster, -1: restoredCluster} {
 		l := settledLife(t, 3)
 		op := l.restore(l.withBackup().add(1, nil))
-		l.diskOf(1).free = staged.RoomFor(100<<20, l.etcd().Status.Space.Quota.Value()) + spare
+		l.diskOf(1).free = staged.Size(100<<20) + staged.Reserve(l.etcd().Status.Space.Quota.Value()) + spare
 		l.wantRestored(op, cluster, "")
 	}
 }

@@ -42,7 +42,7 @@ type memberRemover struct {
 	observer *observer
 	approver *approver
 	dial     Dial
-	lock     Lock
+	lock     cycle.Lock
 	client   client.Client
 	clock    clock.PassiveClock
 }

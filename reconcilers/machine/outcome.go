@@ -28,7 +28,7 @@ type outcome struct {
 
 // memory is what a removal keeps between reconciles. A new process can continue without it.
 type memory struct {
-	hold      Hold
+	hold      cycle.Hold
 	departure *removal.Departure
 	// approved is set once this process has reported that all checks passed.
 	approved bool

@@ -3,8 +3,6 @@ package machine
 import (
 	"context"
 
-	storagev1 "k8s.io/api/storage/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -12,9 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/drain"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
-	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Plane is the control plane of a TalosCluster as it is now.
@@ -60,18 +56,6 @@ func DialBy(a *controlplane.Access) Dial {
 	}
 }
 
-// Gate blocks irreversible actions while a restore is in progress.
-type Gate cycle.Gate
-
-// Hold is a cluster's lock while this process holds it.
-type Hold cycle.Hold
-
-// Lock takes a cluster's lock. It fails with lease.ErrHeld if somebody else has it.
-type Lock func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error)
-
-// LockBy returns a Lock that takes Leases.
-func LockBy(l *lease.Locks) Lock { return cycle.LockBy[Hold](l) }
-
 // Judge has the admission rules.
 type Judge interface {
 	Judge(ctx context.Context, r *cel.Request) cel.Verdict
@@ -103,7 +87,3 @@ func ElsewhereBy(e *controlplane.Elsewhere) Elsewhere {
 		return &Kubernetes{Reader: api.Reader, Drainer: &drain.Drainer{Client: api.Client}}, nil
 	}
 }
-
-// Evacuate is asked until nothing is left to wait for. It is given the machine and the
-// volume attachments of its Node.
-type Evacuate func(context.Context, *v1alpha1.TalosMachine, []storagev1.VolumeAttachment) (waitsFor string, err error)

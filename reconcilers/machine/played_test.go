@@ -138,7 +138,7 @@ func (p *played) reconciler(m *mortal) *Reconciler {
 	locks := &lease.Locks{Live: api, Client: api, Clock: clock.RealClock{}, Identity: "quorate"}
 	return &Reconciler{
 		Client: api, Live: api, Events: events.NewFakeRecorder(1000), Clock: clock.RealClock{}, Log: logr.Discard(),
-		Plane: p, Lock: LockBy(locks), Judge: p.engine, Objects: p, Drainer: &playedDrainer{p, m},
+		Plane: p, Lock: locks.Take, Judge: p.engine, Objects: p, Drainer: &playedDrainer{p, m},
 		Dial: func(_ *talos.Bundle, of *v1alpha1.TalosMachine, _ talos.Role) (Node, error) {
 			return &playedNode{p, m, of.Name}, nil
 		},

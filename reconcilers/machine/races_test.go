@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/lease"
 )
 
 // This file tests the rows of docs/operate/races.md for TalosMachines.
@@ -129,7 +130,7 @@ func TestRaceForTheLastSpareVoter(t *testing.T) {
 		},
 		"the first leaves between the second's checks and its lock": func(p *played, r *Reconciler) {
 			lock := r.Lock
-			r.Lock = func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error) {
+			r.Lock = func(ctx context.Context, cluster types.NamespacedName, operation string) (*lease.Held, error) {
 				r.Lock = lock
 				p.reconcileInTurn(r, "cp-3")
 				return lock(ctx, cluster, operation)

@@ -37,10 +37,10 @@ type Reconciler struct {
 	Plane Plane
 	Dial  Dial
 	// Lock takes a cluster's lock.
-	Lock Lock
+	Lock cycle.Lock
 	// Gate holds destructive steps up while a restore is on its way; nil where nothing
 	// is ever restored.
-	Gate Gate
+	Gate cycle.Gate
 	// Judge has the admission rules, Objects what they read.
 	Judge   Judge
 	Objects kube.Reader
@@ -48,8 +48,6 @@ type Reconciler struct {
 	// Elsewhere reaches the Nodes of other clusters than the one that Live and Drainer
 	// are of; where it is nil, all are taken to be of that one.
 	Elsewhere Elsewhere
-	// Evacuate moves storage off a node before it is drained; nil for Holds.
-	Evacuate Evacuate
 
 	// memories has the memory of each removal, by the machine's UID.
 	memories sync.Map
@@ -134,7 +132,7 @@ func (r *Reconciler) newParts(m *v1alpha1.TalosMachine) *parts {
 	p.resolver = &resolver{state: s, out: out, dial: r.Dial, local: Kubernetes{Reader: r.Live, Drainer: r.Drainer}, elsewhere: r.Elsewhere}
 	p.inspector = &inspector{state: s, out: out, plane: r.Plane, dial: r.Dial, resolver: p.resolver}
 	p.approver = &approver{state: s, out: out, dial: r.Dial, judge: r.Judge, objects: r.Objects, clock: r.Clock}
-	p.evacuator = &evacuator{state: s, out: out, actor: p.actor, evacuate: r.Evacuate}
+	p.evacuator = &evacuator{state: s, out: out, actor: p.actor}
 	p.remover = &memberRemover{state: s, out: out, actor: p.actor, observer: p.observer, approver: p.approver, dial: r.Dial, lock: r.Lock, client: r.Client, clock: r.Clock}
 	p.finisher = &finisher{state: s, out: out, actor: p.actor, approver: p.approver, client: r.Client, clock: r.Clock, memories: &r.memories}
 	return p

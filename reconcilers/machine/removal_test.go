@@ -2,6 +2,7 @@ package machine
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -40,7 +41,7 @@ func says(t *testing.T, c *metav1.Condition, status metav1.ConditionStatus, reas
 	}
 }
 
-// Evacuation, which is given the node's volume attachments; drain; member; event;
+// Evacuation, which an annotation holds; drain; member; event;
 // finalizer. Each begins when the one before it has ended.
 //
 // covers: B-2, B-7, B-9
@@ -56,17 +57,20 @@ func TestOrder(t *testing.T) {
 		}
 		m := immortal()
 		r := p.reconciler(m)
-		waits := "the volume to be moved"
-		r.Evacuate = func(_ context.Context, machine *v1alpha1.TalosMachine, attached []storagev1.VolumeAttachment) (string, error) {
-			if machine.Name != "cp-3" || len(attached) != 1 || attached[0].Name != "ours" {
-				t.Errorf("asked about %s with %+v", machine.Name, attached)
+		annotate := func(change func(map[string]string)) {
+			machine := &v1alpha1.TalosMachine{}
+			err := p.api.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "cp-3"}, machine)
+			change(machine.Annotations)
+			if err := errors.Join(err, p.api.Update(t.Context(), machine)); err != nil {
+				t.Fatal(err)
 			}
-			return waits, nil
 		}
+		annotate(func(all map[string]string) { all["evacuate.quorate.dev/storage"] = "moving" })
 		for range 3 {
-			says(t, p.goes(t, r, "cp-3"), metav1.ConditionTrue, v1alpha1.ReasonEvacuating, "off Node cp-3 (1 volume is attached). Waiting for the volume to be moved.")
+			says(t, p.goes(t, r, "cp-3"), metav1.ConditionTrue, v1alpha1.ReasonEvacuating,
+				"off Node cp-3 (1 volume is attached). Waiting for annotation evacuate.quorate.dev/storage to be removed.")
 		}
-		waits = ""
+		annotate(func(all map[string]string) { delete(all, "evacuate.quorate.dev/storage") })
 		says(t, p.goes(t, r, "cp-3"), metav1.ConditionTrue, v1alpha1.ReasonDraining, "Draining Node cp-3. Pods remaining: 1 (default/app).")
 		for range 10 {
 			p.goes(t, r, "cp-3")

@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -158,8 +159,8 @@ func (b *bench) Machines(ctx context.Context, namespace, _ string) ([]v1alpha1.T
 	return list.Items, err
 }
 
-func (b *bench) secrets(context.Context, *v1alpha1.TalosCluster) (Secrets, error) {
-	return Secrets{Key: b.key, ClusterID: "quay", Authorities: snapshot.Fingerprints{Etcd: "sha256:e", K8s: "sha256:k", OS: "sha256:o"}}, nil
+func (b *bench) secrets(context.Context, *v1alpha1.TalosCluster) (backup.Keys, error) {
+	return backup.Keys{Key: b.key, ClusterID: "quay", Authorities: snapshot.Fingerprints{Etcd: "sha256:e", K8s: "sha256:k", OS: "sha256:o"}}, nil
 }
 
 func (b *bench) probe(_ context.Context, _ *talos.Bundle, address string) (restore.Probe, error) {

@@ -71,7 +71,7 @@ func (c *restoreCycle) missing() string {
 	return fmt.Sprintf("The object store of backup %s cannot be used: %s.", c.backup.Name, conditions.OneLine(c.storeErr))
 }
 
-func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
+func (c *restoreCycle) prepareUnder(ctx context.Context, hold cycle.Hold) error {
 	if err := c.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
@@ -45,14 +46,6 @@ type Node interface {
 	Close() error
 }
 
-// Secrets are what the secrets bundle gives for snapshots.
-type Secrets struct {
-	Key         *snapshot.Key
-	Authorities snapshot.Fingerprints
-	// ClusterID is the bundle's. A restore to a target needs it.
-	ClusterID string
-}
-
 // Preparer is Preparing for real.
 type Preparer struct {
 	// Live reads from the API server itself.
@@ -63,8 +56,8 @@ type Preparer struct {
 	Probe func(ctx context.Context, b *talos.Bundle, address string) (restore.Probe, error)
 	// EachValue reads keys from the etcd of a machine.
 	EachValue func(ctx context.Context, b *talos.Bundle, address, prefix string, visit func(key string, value []byte)) error
-	// Secrets derives them from the cluster's bundle.
-	Secrets func(context.Context, *v1alpha1.TalosCluster) (Secrets, error)
+	// Secrets derives the keys from the cluster's bundle.
+	Secrets func(context.Context, *v1alpha1.TalosCluster) (backup.Keys, error)
 	Worker  prepare.Worker
 	// Undo takes a snapshot of etcd as it is, in the backup's store, and gives its name.
 	Undo func(ctx context.Context, o Order) (string, error)

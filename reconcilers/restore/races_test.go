@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -101,7 +102,7 @@ func TestRaceOfTwoOperationsWithTwoStores(t *testing.T) {
 		return map[string]store.Store{"nightly": empty, "weekly": w.at}[b.Name], nil
 	}
 	lock := w.r.Lock
-	w.r.Lock = func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error) {
+	w.r.Lock = func(ctx context.Context, cluster types.NamespacedName, operation string) (*lease.Held, error) {
 		w.r.Lock = lock
 		w.reconcileOperation("second")
 		w.prep = func(o Order) (*restore.Marker, error) {

@@ -24,7 +24,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/progress"
-	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/running"
@@ -41,7 +40,7 @@ type Reconciler struct {
 	Clock  clock.PassiveClock
 	Log    logr.Logger
 	// Lock takes a cluster's lock, Stores reaches a backup's objects.
-	Lock   Lock
+	Lock   cycle.Lock
 	Stores Stores
 	// Preparing comes before anything is destroyed, Jobs destroy and recover.
 	Preparing Preparing
@@ -126,15 +125,6 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		For(&v1alpha1.TalosOperation{}, builder.WithPredicates(cycle.Edited()))
 	return workers.Complete(b, r, "TalosOperations")
 }
-
-// Hold is a cluster's lock while this process holds it.
-type Hold cycle.Hold
-
-// Lock takes a cluster's lock. It fails with lease.ErrHeld if somebody else has it.
-type Lock func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error)
-
-// LockBy returns a Lock that takes Leases.
-func LockBy(l *lease.Locks) Lock { return cycle.LockBy[Hold](l) }
 
 // Stores gives the store of a backup; store.ErrSettings where its settings are wrong.
 type Stores func(ctx context.Context, backup *v1alpha1.TalosEtcdBackup) (store.Store, error)

@@ -126,7 +126,7 @@ func (c *restoreCycle) stayCompleted(ctx context.Context) error {
 
 // finish removes the copy and the marker, and says that the restore is over. If it is
 // cut short, it is repeated: without a marker the status alone is left.
-func (c *restoreCycle) finish(ctx context.Context, hold Hold) error {
+func (c *restoreCycle) finish(ctx context.Context, hold cycle.Hold) error {
 	c.out.restoring().Message = c.restored().summary(ctx)
 	// What is said at the end is written before the marker that it is said from is gone.
 	c.out.setProgress(string(v1alpha1.StepReconciling), c.out.restoring().Message)

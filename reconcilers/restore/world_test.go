@@ -156,7 +156,7 @@ func (w *world) restart() {
 		return mortalStore{w.at, w}, nil
 	}
 	w.r = &Reconciler{
-		Client: api, Live: api, Events: recorder{w}, Clock: w.clock, Log: logr.Discard(), Lock: LockBy(locks), Stores: stores,
+		Client: api, Live: api, Events: recorder{w}, Clock: w.clock, Log: logr.Discard(), Lock: locks.Take, Stores: stores,
 		Hosts: w, Preparing: w, Jobs: w.jobs, Recovered: w.recovered, Recover: func(*v1alpha1.TalosEtcdBackup) restoring.Recovery {
 			return restoring.Recovery{Store: "s3://backups/quay"}
 		},

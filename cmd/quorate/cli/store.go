@@ -23,13 +23,6 @@ and AWS_SECRET_ACCESS_KEY, in the profile that AWS_PROFILE selects in ~/.aws, or
 identity, a container role or an instance role. Those of an Azure store are read from
 AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.`
 
-// StoreCredentialsHelp names only the environment variables.
-//
-// Deprecated: Use CredentialSourcesHelp.
-const StoreCredentialsHelp = `The credentials of an S3 store are read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
-and, for temporary credentials, AWS_SESSION_TOKEN. Those of an Azure store are read from
-AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.`
-
 const s3Scheme = "s3://"
 
 // StoreFlags select an object store for a command that works without Kubernetes.

@@ -22,7 +22,7 @@ func TestRepeatedWarningsStayWithTheirCommandsAndObjects(t *testing.T) {
 		return m
 	}
 	c, stalled := &v1alpha1.TalosCluster{ObjectMeta: named("plant")}, machine("a", "")
-	wipeA, wipeB := restoring.WipeAdvice("192.0.2.1"), restoring.WipeAdvice("192.0.2.2")
+	wipeA, wipeB := "Run `"+restoring.WipeCommand("192.0.2.1")+"`.", "Run `"+restoring.WipeCommand("192.0.2.2")+"`."
 	set(&stalled.Status.Conditions, "Stalled", "True", v1alpha1.ReasonBlocked, warning+wipeA)
 	for name, a := range map[string]*api{
 		"two machines with commands":     serving(c, machine("a", wipeA), machine("b", wipeB)),

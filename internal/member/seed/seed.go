@@ -211,9 +211,6 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 	return use(plain)
 }
 
-// RoomFor returns the free space that restoring a database of this size takes.
-func RoomFor(size int64) int64 { return staged.Size(size) }
-
 // save writes a database of the given size into the seed directory, if there is room to restore it.
 func save(ctx context.Context, path string, from io.Reader, size int64) error {
 	dataDir := filepath.Dir(filepath.Dir(path))
@@ -221,7 +218,7 @@ func save(ctx context.Context, path string, from io.Reader, size int64) error {
 	if err != nil {
 		return err
 	}
-	if needed := RoomFor(size); free < uint64(needed) {
+	if needed := staged.Size(size); free < uint64(needed) {
 		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; increase spec.storage.size, or delete old data with a command from the Etcd's status.lineage.oldData", free>>20, needed>>20)
 	}
 	return alone.write(ctx, path, from)

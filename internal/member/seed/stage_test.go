@@ -54,7 +54,7 @@ func newStaging(t *testing.T, plain []byte) *staging {
 		Founder: founder, Stage: &Stage{Time: time.Now(), Quota: testQuota},
 		Snapshot: &Snapshot{Link: store.Link{URL: server.URL}, Size: int64(len(plain)), Sum: fmt.Sprintf("sha256:%x", sha256.Sum256(plain))},
 	}, t.TempDir())
-	s.room.Store(staged.RoomFor(int64(len(plain)), testQuota))
+	s.room.Store(staged.Size(int64(len(plain))) + staged.Reserve(testQuota))
 	s.free = func(string) (uint64, error) { return uint64(s.room.Load()), nil }
 	for _, dir := range []string{"member", agent.ReplacedDir} {
 		must(t, os.Mkdir(filepath.Join(s.dataDir, dir), 0o700))

@@ -42,10 +42,6 @@ func Size(database int64) int64 { return database + spareRoom }
 // does. The reserve does not shrink as the member grows, so the staged data is given up before the member needs more.
 func Reserve(quota int64) int64 { return quota + logRoom }
 
-// RoomFor returns the free space that a volume needs in order to stage a snapshot of this size. The data that an
-// earlier restore has put aside does not count as free: a restore that may still be canceled deletes nothing.
-func RoomFor(snapshot, quota int64) int64 { return Size(snapshot) + Reserve(quota) }
-
 // State is the state of the staged data on one volume.
 type State string
 

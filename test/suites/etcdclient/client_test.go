@@ -126,7 +126,7 @@ func testMoveLeader(t *testing.T, e *etcd.Client, members []*etcdcluster.Member)
 	if !ok {
 		t.Fatalf("nobody can lead after %+v: %+v", leader, v.Members)
 	}
-	via, err := e.Via(t.Context(), v.ClientURLs[leader.ID])
+	via, err := etcd.New(t.Context(), etcd.Options{Endpoints: v.ClientURLs[leader.ID]})
 	must(t, err)
 	defer func() { must(t, via.Close()) }()
 	must(t, via.MoveLeader(t.Context(), next.ID))

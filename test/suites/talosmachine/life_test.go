@@ -91,7 +91,7 @@ func (l *life) clusters(mgr ctrl.Manager, plane *controlplane.Access) error {
 	locks := &lease.Locks{Live: mgr.GetAPIReader(), Client: mgr.GetClient(), Clock: clock.RealClock{}, Identity: identity}
 	r := &cluster.Reconciler{
 		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Events: mgr.GetEventRecorder("quorate"), Clock: clock.RealClock{},
-		Log: l.logger("taloscluster"), Plane: &doorToPlane{plane, l.mortal, ""}, Dial: l.dialUncounted(plane), Lock: cluster.LockBy(locks),
+		Log: l.logger("taloscluster"), Plane: &doorToPlane{plane, l.mortal, ""}, Dial: l.dialUncounted(plane), Lock: locks.Take,
 	}
 	return r.Setup(mgr)
 }
@@ -108,7 +108,7 @@ func (l *life) machines(mgr ctrl.Manager, plane *controlplane.Access, c client.C
 	locks := &lease.Locks{Live: mgr.GetAPIReader(), Client: c, Clock: clock.RealClock{}, Identity: identity}
 	r := &machine.Reconciler{
 		Client: c, Live: mgr.GetAPIReader(), Events: l.recorder(set, mgr.GetScheme()), Clock: clock.RealClock{},
-		Log: l.logger("talosmachine"), Plane: &doorToPlane{plane, l.mortal, "view of etcd"}, Dial: l.dial(plane), Lock: machine.LockBy(locks),
+		Log: l.logger("talosmachine"), Plane: &doorToPlane{plane, l.mortal, "view of etcd"}, Dial: l.dial(plane), Lock: locks.Take,
 		Judge: engine, Objects: objects, Drainer: &drain.Drainer{Client: set},
 	}
 	return r.Setup(mgr)

@@ -325,7 +325,7 @@ func (c *controllers) snapshots(m term) error {
 func (c *controllers) talosClusters(m term) error {
 	clusters := &cluster.Reconciler{
 		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
-		Log: c.options.Log.WithName("taloscluster"), Plane: m.plane, Dial: cluster.DialBy(m.plane), Lock: cluster.LockBy(m.locks), Home: m.locks.Home,
+		Log: c.options.Log.WithName("taloscluster"), Plane: m.plane, Dial: cluster.DialBy(m.plane), Lock: m.locks.Take, Home: m.locks.Home,
 		Grace: c.options.UnknownMemberGrace, Metrics: c.clusterMetrics, Gate: m.gate,
 	}
 	if err := clusters.Setup(m.Manager); err != nil {
@@ -345,7 +345,7 @@ func (c *controllers) talosMachines(m term) error {
 	}
 	machines := &machine.Reconciler{
 		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
-		Log: c.options.Log.WithName("talosmachine"), Plane: m.plane, Dial: machine.DialBy(m.plane), Lock: machine.LockBy(m.locks),
+		Log: c.options.Log.WithName("talosmachine"), Plane: m.plane, Dial: machine.DialBy(m.plane), Lock: m.locks.Take,
 		Judge: c.engine, Objects: objects, Drainer: &drain.Drainer{Client: client}, Elsewhere: machine.ElsewhereBy(m.elsewhere), Gate: m.gate,
 	}
 	return machines.Setup(m.Manager)

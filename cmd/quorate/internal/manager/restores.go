@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	repository "github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/controlplane"
 	marker "github.com/quorate/quorate/internal/restore"
@@ -166,7 +167,7 @@ func (c *controllers) talosOperations(m term) error {
 	hosts := hosting{live, m.plane, m.elsewhere, c.restores.jobs}
 	r := &restore.Reconciler{
 		Client: m.GetClient(), Live: live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{}, Log: log,
-		Lock: restore.LockBy(m.locks), Stores: stores, Hosts: hosts, Jobs: access{c.restores, live},
+		Lock: m.locks.Take, Stores: stores, Hosts: hosts, Jobs: access{c.restores, live},
 		Preparing: &restore.Preparer{
 			Live: live, Plane: m.plane, Hosts: hosts, Dial: dialNode(m.plane), Probe: probe, Secrets: secretsBy(live), Worker: &snapshot.Worker{},
 			EachValue: eachValue, Undo: undoBy(c.backups), Folder: c.restores.jobs.Folder,
@@ -192,10 +193,9 @@ func dialNode(a *controlplane.Access) func(*talos.Bundle, *v1alpha1.TalosMachine
 	}
 }
 
-func secretsBy(live client.Reader) func(context.Context, *v1alpha1.TalosCluster) (restore.Secrets, error) {
-	return func(ctx context.Context, cluster *v1alpha1.TalosCluster) (restore.Secrets, error) {
-		keys, err := backup.KeysOf(ctx, live, cluster)
-		return restore.Secrets{Key: keys.Key, Authorities: keys.Authorities, ClusterID: keys.ClusterID}, err
+func secretsBy(live client.Reader) func(context.Context, *v1alpha1.TalosCluster) (repository.Keys, error) {
+	return func(ctx context.Context, cluster *v1alpha1.TalosCluster) (repository.Keys, error) {
+		return keyring.OfCluster(ctx, live, cluster)
 	}
 }
 
