@@ -11,6 +11,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/disk"
@@ -29,7 +30,7 @@ const (
 // the restore is over. The keys are kept apart, in memory where the pod gives it.
 type Folder struct {
 	dir, keys string
-	// sync is that of a file, changed in tests.
+	// sync flushes the journal. Tests replace it.
 	sync func(*os.File) error
 }
 
@@ -54,7 +55,7 @@ func (f *Folder) Identity() (string, error) {
 		return "", fmt.Errorf("read the identity in the restore directory: %w", err)
 	}
 	id := "restore-" + rand.Text()
-	return id, f.replace(f.dir, fileIdentity, []byte(id))
+	return id, replaceFile(f.dir, fileIdentity, strings.NewReader(id))
 }
 
 // Marker is the marker as it was last saved here; ErrNoMarker before that.
@@ -75,7 +76,7 @@ func (f *Folder) SaveMarker(m *Marker) error {
 	if err != nil {
 		return err
 	}
-	return f.replace(f.dir, fileMarker, data)
+	return replaceFile(f.dir, fileMarker, bytes.NewReader(data))
 }
 
 // Entry is a line of the journal: what is about to be asked of a node, or how it was
@@ -123,13 +124,15 @@ func (f *Folder) Snapshot() (io.ReadCloser, error) {
 
 // Stage keeps a resealed snapshot, in place of one that was here, once it was read
 // whole.
-func (f *Folder) Stage(r io.Reader) error { return f.copy(f.dir, fileSnapshot, r) }
+func (f *Folder) Stage(r io.Reader) error { return replaceFile(f.dir, fileSnapshot, r) }
 
 // SnapshotPath is where the resealed snapshot is, for a process that writes it itself.
 func (f *Folder) SnapshotPath() string { return filepath.Join(f.dir, fileSnapshot) }
 
 // PutKey keeps a secret, such as the bundle, beside the folder.
-func (f *Folder) PutKey(name string, data []byte) error { return f.replace(f.keys, name, data) }
+func (f *Folder) PutKey(name string, data []byte) error {
+	return replaceFile(f.keys, name, bytes.NewReader(data))
+}
 
 // Key reads a secret; fs.ErrNotExist if it is not here.
 func (f *Folder) Key(name string) ([]byte, error) {
@@ -149,39 +152,23 @@ func (f *Folder) Erase() error {
 	return nil
 }
 
-// replace writes a file whole or not at all.
-func (f *Folder) replace(dir, name string, data []byte) error {
-	return f.copy(dir, name, bytes.NewReader(data))
-}
-
-func (f *Folder) copy(dir, name string, r io.Reader) error {
+// replaceFile writes a file completely or not at all.
+func replaceFile(dir, name string, r io.Reader) error {
 	name = filepath.Base(name)
-	if err := f.write(dir, name, r); err != nil {
+	err := disk.WriteFile(filepath.Join(dir, name), func(file *os.File) (err error) {
+		var to io.Writer = file
+		if name == fileSnapshot { // all else is small, and keys may lie on a small disk of their own
+			to, err = disk.Sparing(file, 0, math.MaxInt64) // The reader ends at the size in the marker.
+		}
+		if err == nil {
+			_, err = io.Copy(to, r)
+		}
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("write %s in the restore directory: %w", name, err)
 	}
 	return nil
-}
-
-func (f *Folder) write(dir, name string, r io.Reader) error {
-	file, err := os.CreateTemp(dir, "."+name+"-") // mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name()) // a success has moved it away
-	var to io.Writer = file
-	if name == fileSnapshot { // all else is small, and keys may lie on a small disk of their own
-		to, err = disk.Sparing(file, 0, math.MaxInt64) // The reader ends at the size in the marker.
-	}
-	if err == nil {
-		_, err = io.Copy(to, r)
-	}
-	if err == nil {
-		err = f.sync(file)
-	}
-	if err := errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return disk.Replace(file.Name(), filepath.Join(dir, name))
 }
 
 // empty removes what is in a folder, which may be a mount that cannot be removed.

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -78,8 +79,7 @@ func TestFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.sync = func(*os.File) error { return errDisk }
-	m.Cluster = "other"
-	for name, err := range map[string]error{"marker": f.SaveMarker(m), "journal": f.Write(Entry{}), "snapshot": f.Stage(strings.NewReader("x"))} {
+	for name, err := range map[string]error{"journal": f.Write(Entry{}), "snapshot": f.Stage(iotest.ErrReader(errDisk))} {
 		if !errors.Is(err, errDisk) {
 			t.Errorf("%s: got %v, want the error of the disk", name, err)
 		}

@@ -38,42 +38,30 @@ func (f *folder) PutIfAbsent(ctx context.Context, name string, r io.Reader) (Inf
 }
 
 // put writes if the condition holds, with no other writer in between.
-func (f *folder) put(ctx context.Context, name string, r io.Reader, condition func() error) (Info, error) {
+func (f *folder) put(ctx context.Context, name string, r io.Reader, condition func() error) (info Info, _ error) {
 	if err := cmp.Or(checkName(name), f.checkClaim()); err != nil {
 		return Info{}, err
 	}
-	temp, info, err := f.temp(ctx, name, r)
+	temp, err := os.CreateTemp(f.dir, f.ownTempPrefix())
 	if err != nil {
-		return Info{}, err
+		return Info{}, f.missing(err)
 	}
-	defer os.Remove(temp) // a success has moved it away
-	return info, f.locked(ctx, func() error {
-		if err := condition(); err != nil {
+	disk.GiveToDirOwner(temp)
+	err = disk.WriteTemp(temp, func(file *os.File) error {
+		_, err := io.Copy(&sparingWriter{folder: f, file: file}, &bounded{ctx: ctx, r: r})
+		return err
+	}, func() (err error) {
+		if info, err = describePath(temp.Name(), name); err != nil { // Windows may set a file's time when it is closed.
 			return err
 		}
-		return disk.Replace(temp, f.path(name))
+		return f.locked(ctx, func() error {
+			if err := condition(); err != nil {
+				return err
+			}
+			return disk.Replace(temp.Name(), f.path(name))
+		})
 	})
-}
-
-// temp writes an object into a file of its own, to the disk, and describes it. It is
-// described once it is closed, as Windows may set its time then.
-func (f *folder) temp(ctx context.Context, name string, r io.Reader) (path string, info Info, err error) {
-	file, err := os.CreateTemp(f.dir, f.ownTempPrefix())
-	if err != nil {
-		return "", Info{}, f.missing(err)
-	}
-	disk.GiveToDirOwner(file)
-	_, err = io.Copy(&sparingWriter{folder: f, file: file}, &bounded{ctx: ctx, r: r})
-	if err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		info, err = describePath(file.Name(), name)
-	}
-	if err != nil {
-		return "", Info{}, errors.Join(err, os.Remove(file.Name()))
-	}
-	return file.Name(), info, nil
+	return info, err
 }
 
 func describePath(path, name string) (Info, error) {

@@ -53,13 +53,17 @@ func (s saveOptions) deliver(path string) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", s.path, err)
 	}
-	defer func() { _ = os.Remove(to.Name()) }() // A success has moved it away.
-	_, err = io.Copy(to, from)
-	if err := errors.Join(err, to.Sync(), to.Close()); err != nil {
+	err = disk.WriteTemp(to, func(file *os.File) error {
+		_, err := io.Copy(file, from)
+		return err
+	}, func() error {
+		if err := s.checkPath(); err != nil {
+			return err
+		}
+		return disk.Replace(to.Name(), s.path)
+	})
+	if err != nil {
 		return fmt.Errorf("write %s: %w", s.path, err)
 	}
-	if err := s.checkPath(); err != nil {
-		return err
-	}
-	return disk.Replace(to.Name(), s.path)
+	return nil
 }
