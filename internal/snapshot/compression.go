@@ -51,7 +51,7 @@ func (c compressor) Close() error {
 // Unpack decrypts an object, and decompresses it if it is compressed. The content decides that, because an older version
 // drops the metadata's field when it copies metadata. More than limit decompressed bytes are ErrDamaged.
 // size is what a compressed snapshot states, and otherwise 0. No checksum of the content is verified.
-func (k Keyring) Unpack(r io.Reader, limit int64) (plain io.Reader, size int64, _ error) {
+func (k *Key) Unpack(r io.Reader, limit int64) (plain io.Reader, size int64, _ error) {
 	opened, err := k.Decrypt(r)
 	if err != nil {
 		return nil, 0, err

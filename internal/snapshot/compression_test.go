@@ -21,7 +21,7 @@ func packed(t *testing.T, content []byte, sizeToCompress int) []byte {
 
 func unpacked(t *testing.T, object io.Reader, limit int) (content []byte, size int64, _ error) {
 	t.Helper()
-	plain, size, err := Keyring{Key: keyFor(t)}.Unpack(object, int64(limit))
+	plain, size, err := keyFor(t).Unpack(object, int64(limit))
 	if err != nil {
 		return nil, 0, err
 	}

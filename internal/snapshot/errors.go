@@ -9,8 +9,6 @@ var (
 	ErrBundle = errors.New("the secrets bundle cannot be used")
 	// ErrKey: the object is encrypted to another key than those that are at hand.
 	ErrKey = errors.New("the snapshot is encrypted with a different key")
-	// ErrWorkFactor: the passphrase is hardened by more work than is allowed here.
-	ErrWorkFactor = errors.New("the passphrase's work factor is too high")
 	// ErrDamaged: what is there is no snapshot, or is not as it was written.
 	ErrDamaged = errors.New("the snapshot is damaged")
 	// ErrTruncated: it is cut. It is also ErrDamaged.

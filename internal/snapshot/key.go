@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"strconv"
 
 	"filippo.io/age"
 )
@@ -113,25 +112,3 @@ func (k *Key) String() string { return k.Fingerprint() }
 func (k *Key) GoString() string { return k.Fingerprint() }
 
 func fingerprint(data []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(data)) }
-
-// hardened is a passphrase that does so much work and no more: what it costs is written
-// in the object, by whoever wrote that.
-type hardened struct {
-	identity *age.ScryptIdentity
-	most     int
-}
-
-// Unwrap fails with ErrWorkFactor before any work.
-func (h *hardened) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
-	for _, s := range stanzas {
-		if s.Type != "scrypt" || len(s.Args) != 2 {
-			continue
-		}
-		factor, err := strconv.Atoi(s.Args[1])
-		if err == nil && factor > h.most {
-			return nil, fmt.Errorf("%w: work factor %d exceeds %d; encrypt with a lower work factor or raise the limit", ErrWorkFactor, factor, h.most)
-		}
-	}
-	h.identity.SetMaxWorkFactor(h.most)
-	return h.identity.Unwrap(stanzas)
-}

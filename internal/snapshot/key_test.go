@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 
@@ -86,56 +85,22 @@ func TestAnotherKey(t *testing.T) {
 	if _, err := Verify(bytes.NewReader(object), other); !errors.Is(err, ErrKey) || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	want = "the snapshot is encrypted with a different key: no key or passphrase was given"
+	want = "the snapshot is encrypted with a different key: no key was given"
 	if _, err := Open(bytes.NewReader(object), nil); !errors.Is(err, ErrKey) || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
 
-// Objects that a person encrypted by a passphrase are read, as long as that costs little:
-// how much is written in the object.
+// Whoever writes an object chooses the work factor of its passphrase, and 30 would take a terabyte of memory.
 //
 // covers: C-37
-func TestPassphrases(t *testing.T) {
-	plain := summedOf(t, 4096)
-	objects := map[int][]byte{}
-	for _, factor := range []int{10, 11} {
-		to, err := age.NewScryptRecipient("correct")
-		must(t, err)
-		to.SetWorkFactor(factor)
-		objects[factor] = encrypted(t, plain, to)
-	}
-	for _, tt := range []struct {
-		name    string
-		factor  int
-		keyring Keyring
-		want    error
-		text    string
-	}{
-		{"low", 10, Keyring{Passphrases: []string{"correct"}}, nil, ""},
-		{"one of two, and a key", 10, Keyring{Key: keyFor(t), Passphrases: []string{"other", "correct"}}, nil, ""},
-		{"wrong", 10, Keyring{Passphrases: []string{"other"}}, ErrKey, "open the snapshot: the snapshot is encrypted with a different key"},
-		{"no passphrase", 10, Keyring{Key: keyFor(t)}, ErrKey, "open the snapshot: the snapshot is encrypted with a different key"},
-		{"an empty one", 10, Keyring{Passphrases: []string{""}}, ErrKey, "the snapshot is encrypted with a different key: a passphrase is empty"},
-		{"more work", 11, Keyring{Passphrases: []string{"correct"}}, ErrWorkFactor, "open the snapshot: the passphrase's work factor is too high: work factor 11 exceeds 10; encrypt with a lower work factor or raise the limit"},
-		{"more work allowed", 11, Keyring{Passphrases: []string{"correct"}, WorkFactor: 11}, nil, ""},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			_, err := tt.keyring.Verify(bytes.NewReader(objects[tt.factor]))
-			if !errors.Is(err, tt.want) || (err != nil && err.Error() != tt.text) {
-				t.Errorf("got %v, want %s", err, tt.text)
-			}
-		})
-	}
-	r, err := Open(bytes.NewReader(objects[10]), nil, "correct")
+func TestObjectWithAPassphraseIsRefusedWithoutWork(t *testing.T) {
+	to, err := age.NewScryptRecipient("correct")
 	must(t, err)
-	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, plain) {
-		t.Errorf("opened: %d bytes, %v", len(got), err)
-	}
-	// Whatever is allowed, the work of an object is bounded.
-	dear := bytes.Replace(objects[10], []byte(" 10\n"), []byte(" 19\n"), 1)
-	if _, err := (Keyring{Passphrases: []string{"correct"}, WorkFactor: 22}).Verify(bytes.NewReader(dear)); !errors.Is(err, ErrWorkFactor) {
-		t.Errorf("got %v, want %v", err, ErrWorkFactor)
+	to.SetWorkFactor(10)
+	object := bytes.Replace(encrypted(t, summedOf(t, 4096), to), []byte(" 10\n"), []byte(" 30\n"), 1)
+	if _, err := Verify(bytes.NewReader(object), keyFor(t)); !errors.Is(err, ErrKey) {
+		t.Errorf("got %v, want %v", err, ErrKey)
 	}
 }
 

@@ -7,32 +7,10 @@ import (
 	"filippo.io/age"
 )
 
-// What scrypt's work factors cost in memory: 1 KiB shifted by them.
-const (
-	// DefaultWorkFactor costs 1 MiB.
-	DefaultWorkFactor = 10
-	// MaxWorkFactor costs 256 MiB; it is age's own default when it encrypts.
-	MaxWorkFactor = 18
-)
-
-// Keyring is what may open a snapshot.
-type Keyring struct {
-	Key         *Key // nil is none
-	Passphrases []string
-	// WorkFactor is the largest one of a passphrase, DefaultWorkFactor if it is 0. The
-	// object itself says how much work it needs.
-	WorkFactor int
-}
-
-// Open is Keyring.Open with the default work factor. k may be nil.
-func Open(r io.Reader, k *Key, passphrases ...string) (io.Reader, error) {
-	return Keyring{Key: k, Passphrases: passphrases}.Open(r)
-}
-
 // Open reads the header and gives the plaintext. Its reader ends with io.EOF only if the
 // snapshot is whole; with ErrDamaged, ErrTruncated or ErrChecksum if it is not; with
-// what r failed with. Open itself fails with these, ErrKey and ErrWorkFactor.
-func (k Keyring) Open(r io.Reader) (io.Reader, error) {
+// what r failed with. Open itself fails with these and ErrKey.
+func Open(r io.Reader, k *Key) (io.Reader, error) {
 	opened, _, err := k.Unpack(r, MaxUnpacked)
 	if err != nil {
 		return nil, err
@@ -41,11 +19,14 @@ func (k Keyring) Open(r io.Reader) (io.Reader, error) {
 }
 
 // Decrypt returns what age -d would.
-func (k Keyring) Decrypt(r io.Reader) (io.Reader, error) {
+func (k *Key) Decrypt(r io.Reader) (io.Reader, error) {
+	if k == nil {
+		return nil, fmt.Errorf("%w: no key was given", ErrKey)
+	}
 	source := &sourced{r: r}
-	identities, err := k.identities()
-	if err != nil {
-		return nil, err
+	var identities []age.Identity
+	for key := k; key != nil; key = key.earlier {
+		identities = append(identities, key.identity)
 	}
 	// age reads no header that is larger than 2 MiB.
 	plain, err := age.Decrypt(source, identities...)
@@ -53,30 +34,6 @@ func (k Keyring) Decrypt(r io.Reader) (io.Reader, error) {
 		return nil, source.explainHeader(err)
 	}
 	return &decrypted{r: plain, source: source}, nil
-}
-
-func (k Keyring) identities() (all []age.Identity, err error) {
-	for key := k.Key; key != nil; key = key.earlier {
-		all = append(all, key.identity)
-	}
-	for _, p := range k.Passphrases {
-		identity, err := age.NewScryptIdentity(p)
-		if err != nil {
-			return nil, fmt.Errorf("%w: a passphrase is empty", ErrKey)
-		}
-		all = append(all, &hardened{identity: identity, most: k.most()})
-	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("%w: no key or passphrase was given", ErrKey)
-	}
-	return all, nil
-}
-
-func (k Keyring) most() int {
-	if k.WorkFactor == 0 {
-		return DefaultWorkFactor
-	}
-	return min(k.WorkFactor, MaxWorkFactor)
 }
 
 // checked is a plaintext that ends well only if its sum is right.
@@ -96,12 +53,9 @@ func (c *checked) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Verify is Keyring.Verify with the default work factor.
-func Verify(r io.Reader, k *Key) (Sealed, error) { return Keyring{Key: k}.Verify(r) }
-
 // Verify reads an encrypted snapshot to its end, decrypts it, checks its sum and keeps
 // nothing. It fails as Open and its reader do.
-func (k Keyring) Verify(r io.Reader) (Sealed, error) {
+func Verify(r io.Reader, k *Key) (Sealed, error) {
 	cipher, plain := newSummed(), newTrailer()
 	ciphered, plainly := newAside(cipher), newAside(plain)
 	defer plainly.Close()

@@ -25,11 +25,8 @@ func (s *sourced) Read(p []byte) (int, error) {
 // explainHeader says why a header does not open. What age says quotes it, and it may be
 // of any length.
 func (s *sourced) explainHeader(err error) error {
-	switch {
-	case s.err != nil:
+	if s.err != nil {
 		return fmt.Errorf("read the encrypted snapshot: %w", s.err)
-	case errors.Is(err, ErrWorkFactor):
-		return fmt.Errorf("open the snapshot: %w", err)
 	}
 	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
 		return fmt.Errorf("open the snapshot: %w", ErrKey)

@@ -19,7 +19,7 @@ func (w *world) isCompressed(b v1alpha1.Backup, name string) bool {
 	must(w.t, err)
 	object, _, err := store.ReadSmall(w.t.Context(), w.disk, name)
 	must(w.t, err)
-	decrypted, err := snapshot.Keyring{Key: keys.Key}.Decrypt(bytes.NewReader(object))
+	decrypted, err := keys.Key.Decrypt(bytes.NewReader(object))
 	must(w.t, err)
 	content, err := io.ReadAll(decrypted)
 	must(w.t, err)

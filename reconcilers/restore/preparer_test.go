@@ -80,7 +80,7 @@ func (b *bench) pinnedIs(m *restore.Marker, database string) {
 		b.t.Error("the copy in the store is in clear")
 	}
 	// An older version may have to finish the restore, and would not decompress the copy.
-	plain, err := snapshot.Keyring{Key: b.key}.Decrypt(bytes.NewReader(raw))
+	plain, err := b.key.Decrypt(bytes.NewReader(raw))
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -291,7 +291,7 @@ func (w *site) noteSnapshot(data []byte) error {
 }
 
 func (w *site) noteSegment(name string, data []byte) error {
-	plain, _, err := snapshot.Keyring{Key: w.key}.Unpack(bytes.NewReader(data), 0)
+	plain, _, err := w.key.Unpack(bytes.NewReader(data), 0)
 	if err != nil {
 		return err
 	}

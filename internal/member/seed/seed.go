@@ -204,7 +204,7 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 	}
 	defer object.Close()
 	// The download reads no more than the signed size, and the checksum in the metadata covers the one in the snapshot.
-	plain, _, err := snapshot.Keyring{Key: key}.Unpack(object, math.MaxInt64)
+	plain, _, err := key.Unpack(object, math.MaxInt64)
 	if err != nil {
 		return err
 	}

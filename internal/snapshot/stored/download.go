@@ -59,7 +59,7 @@ func Download(ctx context.Context, s store.Store, key *snapshot.Key, name string
 	}
 	defer func() { _ = object.Close() }() // It is only read.
 	measured := progress.Reader(ctx, "downloading the snapshot", info.Size, object)
-	plain, size, err := snapshot.Keyring{Key: key}.Unpack(measured, cmp.Or(signedSize, snapshot.MaxUnpacked))
+	plain, size, err := key.Unpack(measured, cmp.Or(signedSize, snapshot.MaxUnpacked))
 	if err != nil {
 		return err
 	}
