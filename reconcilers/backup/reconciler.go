@@ -5,12 +5,11 @@ package backup
 import (
 	"context"
 	"fmt"
-	"sync"
+	"math"
 	"time"
 
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -23,6 +22,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/engine"
+	"github.com/quorate/quorate/internal/base/limit"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -61,7 +61,7 @@ type Reconciler struct {
 	Metrics *Metrics
 
 	metadata backup.Cache
-	turns    turns
+	turns    limit.Counter
 	backups  registry
 	// memberAt replaces recorder.MemberAt in tests.
 	memberAt func(string, etcd.Options) recorder.Source
@@ -94,11 +94,11 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 		r.Metrics.of(b).ForgetRecording()
 		return reconcile.Result{}, nil // what is stored stays
 	}
-	free := r.turns.tryLock(turn{kindOf(b), types.NamespacedName{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}})
-	if free == nil {
+	cluster := clusterKey(kindOf(b), b.GetNamespace(), b.BackupSpec().ClusterRef.Name)
+	if hasTurn := r.turns.TryAcquire(cluster, 1, onePerCluster) == nil; !hasTurn {
 		return reconcile.Result{RequeueAfter: engine.Soonest}, nil
 	}
-	defer free()
+	defer r.turns.Release(cluster, 1)
 	h := r.newHost(b, r.backups.ensure(b))
 	input := h.input()
 	if input.Settings.HasSibling, err = r.hasSibling(ctx, b); err != nil {
@@ -112,35 +112,11 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	return h.frame.Result(err)
 }
 
-// turn names a cluster. An Etcd and a TalosCluster may have the same name.
-type turn struct {
-	kind    string
-	cluster types.NamespacedName
-}
+// onePerCluster lets one backup of a cluster work at a time.
+var onePerCluster = limit.Max{All: math.MaxInt64, PerKey: 1}
 
-// turns lets one backup of a cluster work at a time.
-type turns struct {
-	mu    sync.Mutex
-	taken map[turn]bool
-}
-
-// tryLock takes the cluster's turn and returns what ends it, or nil if another backup has it.
-func (t *turns) tryLock(cluster turn) func() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.taken[cluster] {
-		return nil
-	}
-	if t.taken == nil {
-		t.taken = map[turn]bool{}
-	}
-	t.taken[cluster] = true
-	return func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		delete(t.taken, cluster)
-	}
-}
+// clusterKey includes the kind, because an Etcd and a TalosCluster may have the same name.
+func clusterKey(kind, namespace, name string) string { return kind + "/" + namespace + "/" + name }
 
 // The workers are few, since each may have a snapshot in plain in the scratch folder.
 var workers = cycle.Workers{All: 6, PerNamespace: 2, FirstRetry: time.Second, LastRetry: time.Minute}

@@ -22,7 +22,7 @@ func TestSecondPartNeedsNoSnapshotListingOrPause(t *testing.T) {
 		w.begin(nightly.Name)
 		w.lists("100")
 		w.stopWrites()
-		defer w.r.turns.tryLock(turn{etcdKind, client.ObjectKeyFromObject(w.etcd)})() // Another backup is at work.
+		must(t, w.r.turns.TryAcquire(clusterKey(etcdKind, w.etcd.Namespace, w.etcd.Name), 1, onePerCluster)) // Another backup is at work.
 		began := time.Now()
 		w.calls = nil
 		w.saveSecondPart()

@@ -4,19 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup/engine"
-	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
-
-// turnPause is the time between two attempts to get a cluster's turn.
-const turnPause = time.Second
 
 // Undo takes and verifies a restore's safety snapshot, and returns its name. It waits for a backup that is at work.
 func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, restore string) (string, error) {
@@ -37,12 +32,9 @@ func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, rest
 
 // turn waits until no other backup of the cluster is at work.
 func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (free func(), err error) {
-	for {
-		if free := r.turns.tryLock(turn{talosKind, cluster}); free != nil {
-			return free, nil
-		}
-		if err := pause.For(ctx, turnPause); err != nil {
-			return nil, fmt.Errorf("wait for the running backup of TalosCluster %s: %w", cluster.Name, err)
-		}
+	key := clusterKey(talosKind, cluster.Namespace, cluster.Name)
+	if err := r.turns.Acquire(ctx, key, 1, onePerCluster); err != nil {
+		return nil, fmt.Errorf("wait for the running backup of TalosCluster %s: %w", cluster.Name, err)
 	}
+	return func() { r.turns.Release(key, 1) }, nil
 }

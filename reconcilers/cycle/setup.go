@@ -3,7 +3,7 @@ package cycle
 import (
 	"context"
 	"fmt"
-	"sync"
+	"math"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/resourceversion"
@@ -14,6 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/quorate/quorate/internal/base/limit"
 )
 
 // Workers configures a controller's concurrency and retries.
@@ -59,40 +61,13 @@ func SetBack() predicate.Predicate {
 const limitedRetry = time.Second
 
 // limitPerNamespace limits how many objects of one namespace are reconciled at once.
-func limitPerNamespace(next reconcile.Reconciler, limit int) reconcile.Reconciler {
-	return &namespaceLimiter{next: next, limit: limit, running: map[string]int{}}
-}
-
-type namespaceLimiter struct {
-	next  reconcile.Reconciler
-	limit int
-
-	mu      sync.Mutex
-	running map[string]int // by namespace
-}
-
-func (s *namespaceLimiter) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	if !s.tryAcquire(request.Namespace) {
-		return reconcile.Result{RequeueAfter: limitedRetry}, nil
-	}
-	defer s.release(request.Namespace)
-	return s.next.Reconcile(ctx, request)
-}
-
-func (s *namespaceLimiter) tryAcquire(namespace string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.running[namespace] >= s.limit {
-		return false
-	}
-	s.running[namespace]++
-	return true
-}
-
-func (s *namespaceLimiter) release(namespace string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.running[namespace]--; s.running[namespace] == 0 {
-		delete(s.running, namespace)
-	}
+func limitPerNamespace(next reconcile.Reconciler, most int) reconcile.Reconciler {
+	var running limit.Counter
+	return reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+		if isAdmitted := running.TryAcquire(request.Namespace, 1, limit.Max{All: math.MaxInt64, PerKey: int64(most)}) == nil; !isAdmitted {
+			return reconcile.Result{RequeueAfter: limitedRetry}, nil
+		}
+		defer running.Release(request.Namespace, 1)
+		return next.Reconcile(ctx, request)
+	})
 }

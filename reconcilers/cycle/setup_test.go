@@ -46,9 +46,6 @@ func TestShare(t *testing.T) {
 		if result, err := r.Reconcile(t.Context(), of("silent", 2)); err != nil || result.RequeueAfter != 0 || served.Load() != 4 {
 			t.Errorf("got %v, %v with %d served; want it served", result, err, served.Load())
 		}
-		if running := r.(*namespaceLimiter).running; len(running) != 0 {
-			t.Errorf("%v are taken at the end", running)
-		}
 	})
 }
 

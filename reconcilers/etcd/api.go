@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/backup/keyring"
+	"github.com/quorate/quorate/internal/base/limit"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -27,7 +28,6 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -73,7 +73,7 @@ type Reconciler struct {
 	agents http.RoundTripper
 
 	canaries rollout.Registry
-	surveys  source.Turns
+	surveys  limit.Counter
 	// memories has a *memory for each Etcd, by its namespace and name.
 	memories sync.Map
 }

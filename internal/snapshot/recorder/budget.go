@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
 	"github.com/quorate/quorate/internal/base/format"
-	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/base/limit"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -53,39 +51,18 @@ type Limit struct {
 	// Subject says in an error what PerNamespace limits. It may be empty.
 	Subject string
 
-	mu         sync.Mutex
-	used       int64
-	namespaces map[string]int64
+	used limit.Counter
 }
 
 // take returns which limit does not allow the amount, or "" if it was taken.
 func (l *Limit) take(namespace string, amount int64) (exceeded string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case l.namespaces[namespace]+amount > l.PerNamespace:
+	switch err := l.used.TryAcquire(namespace, amount, limit.Max{All: l.All, PerKey: l.PerNamespace}); {
+	case errors.Is(err, limit.ErrPerKey):
 		return cmp.Or(l.Subject, "the recordings of this namespace") + " are limited to " + format.Bytes(l.PerNamespace)
-	case l.used+amount > l.All:
+	case err != nil:
 		return "the recordings of all namespaces are limited to " + format.Bytes(l.All)
-	case l.namespaces == nil:
-		l.namespaces = map[string]int64{}
 	}
-	l.used += amount
-	l.namespaces[namespace] += amount
 	return ""
-}
-
-func (l *Limit) release(namespace string, amount int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if amount == 0 {
-		return
-	}
-	l.used -= amount
-	l.namespaces[namespace] -= amount
-	if l.namespaces[namespace] == 0 {
-		delete(l.namespaces, namespace)
-	}
 }
 
 func (b *Budget) takeMemory(namespace string, bytes int64) (release func(), isShared bool, _ error) {
@@ -101,7 +78,7 @@ func (b *Budget) takeMemory(namespace string, bytes int64) (release func(), isSh
 	if exceeded != "" {
 		return nil, false, fmt.Errorf("%w: this one needs %s, and %s", ErrNoMemory, format.Bytes(bytes), exceeded)
 	}
-	return func() { from.release(namespace, bytes) }, isShared, nil
+	return func() { from.used.Release(namespace, bytes) }, isShared, nil
 }
 
 func (b *Budget) takeDisk(namespace, dir string, bytes int64) error {
@@ -115,7 +92,7 @@ func (b *Budget) takeDisk(namespace, dir string, bytes int64) error {
 		return nil
 	}
 	if err := b.Pool.Reserve(dir, bytes); err != nil {
-		b.Disk.release(namespace, bytes)
+		b.Disk.used.Release(namespace, bytes)
 		return fmt.Errorf("%w: %w", ErrNoScratch, err)
 	}
 	return nil
@@ -125,7 +102,7 @@ func (b *Budget) releaseDisk(namespace string, bytes int64) {
 	if b == nil {
 		return
 	}
-	if b.Disk.release(namespace, bytes); b.Pool != nil {
+	if b.Disk.used.Release(namespace, bytes); b.Pool != nil {
 		b.Pool.Release(bytes)
 	}
 }
@@ -152,10 +129,8 @@ func (b *Budget) awaitSharedResponse(ctx context.Context, namespace string) (rel
 }
 
 func (l *Limit) awaitTurn(ctx context.Context, namespace, what string) (release func(), _ error) {
-	for l.take(namespace, 1) != "" {
-		if err := pause.For(ctx, 50*time.Millisecond); err != nil {
-			return nil, fmt.Errorf("wait for the %s of other recordings: %w", what, err)
-		}
+	if err := l.used.Acquire(ctx, namespace, 1, limit.Max{All: l.All, PerKey: l.PerNamespace}); err != nil {
+		return nil, fmt.Errorf("wait for the %s of other recordings: %w", what, err)
 	}
-	return func() { l.release(namespace, 1) }, nil
+	return func() { l.used.Release(namespace, 1) }, nil
 }

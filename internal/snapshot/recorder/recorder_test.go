@@ -148,7 +148,7 @@ func TestLargeResponseWaitsForATurn(t *testing.T) {
 		w.has("1-1, 1-2, 2-5", nil)
 		release()
 		w.pass(2 * interval)
-		if w.has("1-1, 1-2, 2-5, 5-6 late", nil); b.LargeResponses.used != 0 {
+		if w.has("1-1, 1-2, 2-5, 5-6 late", nil); b.LargeResponses.used.Total() != 0 {
 			w.t.Error("the turn was not released")
 		}
 	})
@@ -171,7 +171,7 @@ func TestRecordingWithoutItsOwnMemoryWaitsOnlyForLargerResponses(t *testing.T) {
 		w.pass(2 * interval)
 		w.has("1-1, 1-2, 2-5, 5-6 late", nil)
 	})
-	if shared.Memory.used+shared.Responses.used != 0 {
+	if shared.Memory.used.Total()+shared.Responses.used.Total() != 0 {
 		t.Error("the shared memory was not released")
 	}
 }

@@ -84,7 +84,7 @@ func simulate(t *testing.T, budget *Budget, test func(*world)) {
 		w.start()
 		defer func() {
 			w.Close()
-			if left, err := os.ReadDir(w.config.Archive.Scratch); len(left) > 0 || budget != nil && budget.Disk.used+budget.Memory.used != 0 {
+			if left, err := os.ReadDir(w.config.Archive.Scratch); len(left) > 0 || budget != nil && budget.Disk.used.Total()+budget.Memory.used.Total() != 0 {
 				t.Errorf("left %v (%v), or some of the budget", left, err)
 			}
 		}()

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/keyring"
+	"github.com/quorate/quorate/internal/base/limit"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
@@ -71,7 +72,7 @@ type Source struct {
 	Memory *Memory
 	Live   client.Reader
 	// Surveys is shared by all Etcds.
-	Surveys *Turns
+	Surveys *limit.Counter
 	// OpenStore opens the object store of a backup.
 	OpenStore func(context.Context, *v1alpha1.EtcdBackup) (store.Store, error)
 	// Lifetime ends when the controller stops. A build runs under it.

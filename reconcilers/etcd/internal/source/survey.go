@@ -8,10 +8,15 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/base/limit"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
+
+// maxSurveys bounds the memory: the reading of a large store takes about 40 MiB. A namespace gets one turn at a time, so
+// its hanging store does not hold up the other namespaces.
+var maxSurveys = limit.Max{All: 3, PerKey: 1}
 
 const (
 	// surveyTimeout bounds the reading of one store.
@@ -127,10 +132,10 @@ func (r *Source) startSurvey(ctx context.Context, backups []otherStore, earlier 
 	owner := changes.Owner{Namespace: e.Namespace, Cluster: e.Name, EtcdUID: string(e.UID)}
 	turns := r.Surveys
 	read := func(v Verified, from *v1alpha1.RestoreFrom) backup.Survey {
-		if err := turns.take(lifetime, owner.Namespace); err != nil {
+		if err := turns.Acquire(lifetime, owner.Namespace, 1, maxSurveys); err != nil {
 			return backup.Survey{Err: err}
 		}
-		defer turns.release(owner.Namespace)
+		defer turns.Release(owner.Namespace, 1)
 		ctx, cancel := context.WithTimeout(lifetime, surveyTimeout)
 		defer cancel()
 		return backup.Open(v.store, v.key, owner).Survey(ctx, from)
