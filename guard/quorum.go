@@ -16,7 +16,8 @@ type Count struct {
 	Healthy int // voters that have started and are healthy
 }
 
-func count(members []Member) Count {
+// CountOf counts the voters and the healthy ones among them.
+func CountOf(members []Member) Count {
 	var c Count
 	for _, m := range members {
 		if m.Learner {
@@ -59,14 +60,14 @@ type Removal struct {
 // never started counts as one that is missing.
 func MayRemove(members []Member, id uint64) Removal {
 	target, listed := byID(members, id)
-	r := Removal{Before: count(members)}
+	r := Removal{Before: CountOf(members)}
 	if !listed {
 		r.After, r.Gone = r.Before, true
 		r.Why = "the member is no longer in the member list"
 		return r
 	}
 	rest := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.ID == id })
-	r.After = count(rest)
+	r.After = CountOf(rest)
 	switch {
 	case r.After.Voters == 0:
 		r.Why = fmt.Sprintf("%s is the last voter", target.Label())
@@ -95,15 +96,12 @@ func heal(members []Member) string {
 	return "repair " + strings.Join(names, ", ") + " first"
 }
 
-// CountOf is a cluster in numbers.
-func CountOf(members []Member) Count { return count(members) }
-
 // MayRestart tells whether the member with this ID may be restarted now: one that
 // takes no part in the quorum always, one that does only if the rest has a quorum
 // without it. One or two voters have no such rest: there all must be healthy.
 func MayRestart(members []Member, id uint64) (safe bool, why string) {
 	m, listed := byID(members, id)
-	now := count(members)
+	now := CountOf(members)
 	switch {
 	case !listed || !m.able():
 		return true, "the member does not count towards the quorum"

@@ -165,7 +165,7 @@ func (n *network) commits(t testing.TB, prefer uint64) bool {
 // survives is the truth about a removal: what real raft nodes can do.
 func survives(t testing.TB, members []Member, target uint64) bool {
 	t.Helper()
-	if v := count(members).Voters; v == 0 || v == 1 && !learner(members, target) {
+	if v := CountOf(members).Voters; v == 0 || v == 1 && !learner(members, target) {
 		return false // raft does not know a cluster without voters
 	}
 	n := newNetwork(t, members)

@@ -76,7 +76,7 @@ func InWindow(window string, now time.Time) bool {
 // A cluster that takes writes must have a member to spare, and nearly half of a file must be free.
 // In one that is full, it is enough that a member gets below its quota.
 func NextToDefragment(members []Member, quota int64, full bool) (Member, bool) {
-	if all := count(members); !full && (all.Margin() < 1 || all.Healthy < len(members)) {
+	if all := CountOf(members); !full && (all.Margin() < 1 || all.Healthy < len(members)) {
 		return Member{}, false
 	}
 	return FirstWithLeaderLast(members, func(m Member) bool {

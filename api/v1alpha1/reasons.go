@@ -209,9 +209,6 @@ const (
 	EventScaleOperationEnded   = "ScaleOperationEnded"
 	// EventMemberRemoved means that etcd removed a member at the controller's request.
 	EventMemberRemoved = "MemberRemoved"
-	// EventRemovalWithheld means that a member was not removed because the cluster would have
-	// lost quorum.
-	EventRemovalWithheld = "RemovalWithheld"
 	// EventLeaderMoved means that leadership was moved to another member, for example before
 	// the leader is removed or restarted.
 	EventLeaderMoved = "LeaderMoved"

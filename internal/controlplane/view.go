@@ -15,9 +15,6 @@ import (
 // nobody can be asked.
 var ErrNoControlPlane = errors.New("the cluster has no approved control plane TalosMachine")
 
-// ErrOtherCluster: another etcd cluster answers than the recorded one.
-var ErrOtherCluster = etcd.ErrOtherCluster
-
 // viewer is what View asks of an etcd client.
 type viewer interface {
 	View(ctx context.Context) (*etcd.View, error)
@@ -36,7 +33,7 @@ func dialEtcd(ctx context.Context, o etcd.Options) (viewer, error) {
 
 // View is the etcd cluster of these machines at this moment, asked of the approved
 // control planes. An empty clusterID accepts any cluster. It fails with
-// ErrOtherCluster, with ErrNoControlPlane, and without a quorum.
+// etcd.ErrOtherCluster, with ErrNoControlPlane, and without a quorum.
 func (a *Access) View(ctx context.Context, b *talos.Bundle, machines []v1alpha1.TalosMachine, clusterID v1alpha1.HexID) (*etcd.View, error) {
 	o := MemberOptions(b, Among(machines)...)
 	if clusterID != "" {

@@ -117,8 +117,8 @@ func TestViewAsks(t *testing.T) {
 				if got := fmt.Sprint(err); err != nil && got != c.want || err == nil && (c.want != "" || view.ClusterID != 10) {
 					t.Errorf("got %+v, %s, want %s", view, got, c.want)
 				}
-				if errors.Is(err, ErrOtherCluster) != (c.name == "another cluster") {
-					t.Errorf("%v is ErrOtherCluster: %t", err, errors.Is(err, ErrOtherCluster))
+				if errors.Is(err, etcd.ErrOtherCluster) != (c.name == "another cluster") {
+					t.Errorf("%v is ErrOtherCluster: %t", err, errors.Is(err, etcd.ErrOtherCluster))
 				}
 				if !slices.Equal(p.asked, c.asked) {
 					t.Errorf("asked %q\nwant  %q", p.asked, c.asked)

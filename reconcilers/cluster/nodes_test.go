@@ -57,7 +57,7 @@ func (p plane) View(ctx context.Context, _ *talos.Bundle, machines []v1alpha1.Ta
 		case !slices.ContainsFunc(machines, func(m v1alpha1.TalosMachine) bool { return controlplane.Approved(&m) }):
 			return controlplane.ErrNoControlPlane
 		case clusterID != "" && clusterID != etcd.FormatID(p.id):
-			return fmt.Errorf("list: %w: %x, and not %s", controlplane.ErrOtherCluster, p.id, clusterID)
+			return fmt.Errorf("list: %w: %x, and not %s", etcd.ErrOtherCluster, p.id, clusterID)
 		}
 		v = &etcd.View{ClusterID: p.id, Members: slices.Clone(p.members), Alarms: maps.Clone(p.alarms), Frozen: p.frozen, Complaints: maps.Clone(map[uint64]string{})}
 		return nil

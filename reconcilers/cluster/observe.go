@@ -50,7 +50,7 @@ func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
 		}
 		log.Info("failed to list the etcd members", "why", c.viewErr.Error())
 		// A recovered etcd is another cluster until the restore has recorded it.
-		if errors.Is(c.viewErr, controlplane.ErrOtherCluster) {
+		if errors.Is(c.viewErr, etcd.ErrOtherCluster) {
 			c.waiting, err = c.actor.AwaitedRestore(ctx)
 		}
 		return err

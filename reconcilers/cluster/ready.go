@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -104,13 +105,13 @@ func unseen(err error, restore string) []trouble {
 		return nil
 	case errors.Is(err, talos.ErrBundle):
 		return []trouble{{v1alpha1.ReasonBundleUnusable, v1alpha1.Problem{Cause: "Cannot connect to the control plane nodes", Detail: text}}}
-	case errors.Is(err, controlplane.ErrOtherCluster) && restore != "":
+	case errors.Is(err, etcd.ErrOtherCluster) && restore != "":
 		return []trouble{{v1alpha1.ReasonOtherCluster, v1alpha1.Problem{
 			Cause: "The responding etcd cluster does not match status.clusterID, which is expected during a restore. " +
 				"Do not change the endpoints or the secrets bundle.",
 			Detail: restore,
 		}}}
-	case errors.Is(err, controlplane.ErrOtherCluster):
+	case errors.Is(err, etcd.ErrOtherCluster):
 		return []trouble{{v1alpha1.ReasonOtherCluster, v1alpha1.Problem{
 			Cause: "The responding etcd cluster does not match status.clusterID, so Quorate makes no changes", Detail: text,
 			Steps: conditions.Do("Correct spec.endpoint of the TalosMachines, or the secrets bundle"),

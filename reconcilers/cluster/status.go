@@ -86,7 +86,7 @@ func quorum(seen bool, members []guard.Member, err error) (is metav1.ConditionSt
 	switch {
 	case errors.Is(err, talos.ErrBundle):
 		return metav1.ConditionUnknown, v1alpha1.ReasonBundleUnusable, p
-	case errors.Is(err, controlplane.ErrOtherCluster):
+	case errors.Is(err, etcd.ErrOtherCluster):
 		return metav1.ConditionUnknown, v1alpha1.ReasonOtherCluster, p
 	case errors.Is(err, controlplane.ErrNoControlPlane):
 		return metav1.ConditionUnknown, v1alpha1.ReasonCountDiffers, p

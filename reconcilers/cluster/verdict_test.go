@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/operate/report"
 	"github.com/quorate/quorate/internal/talos"
 	"github.com/quorate/quorate/internal/testing/statusscreen"
@@ -19,7 +20,7 @@ import (
 
 var (
 	errBundle = fmt.Errorf("Secret default/quay-talos: %w: the bundle is empty", talos.ErrBundle)
-	errOther  = fmt.Errorf("list the members of etcd at [https://192.0.2.1:2379]: %w: b, and not a", controlplane.ErrOtherCluster)
+	errOther  = fmt.Errorf("list the members of etcd at [https://192.0.2.1:2379]: %w: b, and not a", etcd.ErrOtherCluster)
 	errList   = errors.New("list the members of etcd at\n[https://192.0.2.1:2379]: context deadline exceeded")
 )
 

@@ -19,7 +19,7 @@ type Plane interface {
 	Bundle(context.Context, *v1alpha1.TalosCluster) (*talos.Bundle, error)
 	// Machines are all of the cluster, past any cache.
 	Machines(ctx context.Context, namespace, cluster string) ([]v1alpha1.TalosMachine, error)
-	// View is its etcd; controlplane.ErrOtherCluster if that is not the recorded
+	// View is its etcd; etcd.ErrOtherCluster if that is not the recorded
 	// one.
 	View(context.Context, *talos.Bundle, []v1alpha1.TalosMachine, v1alpha1.HexID) (*etcd.View, error)
 }

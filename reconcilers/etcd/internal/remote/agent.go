@@ -37,48 +37,38 @@ const (
 	storeTimeout = agent.StoreTimeout + 2*time.Second
 )
 
-// DiskReport returns the report of the agent of an ordinal. It is zero after an error.
-func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport, error) {
-	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
+// readReport accepts only a report that has the name of the ordinal's member.
+func readReport[R any](
+	ctx context.Context, c *Client, ordinal int, timeout time.Duration,
+	request func(context.Context, *dial.HTTPClient, string) (R, error), nameOf func(R) string,
+) (none R, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	report, err := agent.AskDisk(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
-	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
-		return agent.DiskReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
+	report, err := request(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
+	if name := c.State.Names.Pod(ordinal); err != nil || nameOf(report) != name {
+		return none, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
 	return report, nil
+}
+
+// DiskReport returns the report of the agent of an ordinal. It is zero after an error.
+func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport, error) {
+	return readReport(ctx, c, ordinal, diskTimeout, agent.AskDisk, func(r agent.DiskReport) string { return r.Name })
 }
 
 // StatusReport asks the agent of an ordinal why its member is not serving. It is zero after an error.
 func (c *Client) StatusReport(ctx context.Context, ordinal int) (agent.StatusReport, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	report, err := agent.AskStatus(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
-	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
-		return agent.StatusReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
-	}
-	return report, nil
+	return readReport(ctx, c, ordinal, statusTimeout, agent.AskStatus, func(r agent.StatusReport) string { return r.Name })
 }
 
 // StoreReport has the agent of an ordinal open the link in its agent.StoreLinkFile. It is zero after an error.
 func (c *Client) StoreReport(ctx context.Context, ordinal int) (agent.StoreReport, error) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	report, err := agent.AskStore(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
-	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
-		return agent.StoreReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
-	}
-	return report, nil
+	return readReport(ctx, c, ordinal, storeTimeout, agent.AskStore, func(r agent.StoreReport) string { return r.Name })
 }
 
 // PeersReport has the agent of an ordinal check the peer URLs. It is zero after an error.
 func (c *Client) PeersReport(ctx context.Context, ordinal int) (agent.PeersReport, error) {
-	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
-	defer cancel()
-	report, err := agent.AskPeers(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
-	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
-		return agent.PeersReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
-	}
-	return report, nil
+	return readReport(ctx, c, ordinal, scanTimeout, agent.AskPeers, func(r agent.PeersReport) string { return r.Name })
 }
 
 // ReachedVoters returns agent.PeersReport.Voters of a healthy member, if an Etcd with additional peer URLs shares its
@@ -196,11 +186,6 @@ func (f failing) RoundTrip(*http.Request) (*http.Response, error) { return nil, 
 
 // VotersReport returns what the log of an ordinal says about the membership. It is zero after an error, and for an older agent.
 func (c *Client) VotersReport(ctx context.Context, ordinal int) agent.VotersReport {
-	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
-	defer cancel()
-	report, err := agent.AskVoters(ctx, c.memberClient(ctx, ordinal), c.agentAddress(ordinal))
-	if err != nil || report.Name != c.State.Names.Pod(ordinal) {
-		return agent.VotersReport{}
-	}
+	report, _ := readReport(ctx, c, ordinal, scanTimeout, agent.AskVoters, func(r agent.VotersReport) string { return r.Name })
 	return report
 }
