@@ -58,7 +58,7 @@ func (s Step) actor() Actor {
 type Want struct {
 	// Refused says that the command fails.
 	Refused bool
-	// Rules are the rules that refuse: exactly these, in any order.
+	// Rules are the rules that refuse or warn: exactly these, in any order.
 	Rules []string
 	// Says lists what the answer contains: what was seen, what was asked for,
 	// and the remedy.

@@ -31,7 +31,8 @@ var beginning = Section{
 		{Name: "revert before anything is recorded", Command: "kubectl scale etcd/main --replicas=5", Want: allowed("scaled")},
 		{
 			Name: "an even size gets a warning", Command: "kubectl scale etcd/main --replicas=4 --dry-run=server",
-			Want: allowed("Warning: spec.replicas: 4 members have a failure tolerance of 1, the same as 3: use 3 or 5 (replicas-even)"),
+			Want: Want{Rules: []string{"replicas-even"}, Says: []string{
+				"Warning: spec.replicas: 4 members have a failure tolerance of 1, the same as 3", "use 3 or 5"}},
 		},
 		{Name: "printer columns", Command: "kubectl get etcd/main", Want: allowed("DESIRED", "QUORATE", "OPERATION")},
 	},
