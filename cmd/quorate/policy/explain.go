@@ -55,7 +55,7 @@ func newExplainCommand() *cobra.Command {
 		Short: "Describe a rule and show how it evaluates a request",
 		Long:  explainHelp,
 		Example: `  quorate policy explain scale-out-blocked
-  quorate policy explain -f cel/rules/scaling/scale-out-blocked_test.yaml --case "refused while scaling in"
+  quorate policy explain -f cel/rules/scaling/scale-out-blocked_test.yaml --case "more while scaling in"
   quorate policy explain no-shrink --rules policies --old before.yaml --new after.yaml`,
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
