@@ -11,11 +11,11 @@ import (
 // ExceptionFor returns the first exception of an AdmissionRule that is in force and covers a request, or nil. It does so also if the
 // rule holds without the exception. The caller must not modify the result.
 func (r *Rule) ExceptionFor(request *Request) *v1alpha1.RuleException {
-	if r.Own == nil {
+	if r.UserSpec == nil {
 		return nil
 	}
-	for i := range r.Own.Exceptions {
-		if e := &r.Own.Exceptions[i]; e.IsInForce(request.Now) && exceptionCovers(e, request) {
+	for i := range r.UserSpec.Exceptions {
+		if e := &r.UserSpec.Exceptions[i]; e.IsInForce(request.Now) && exceptionCovers(e, request) {
 			return e
 		}
 	}

@@ -71,7 +71,7 @@ func TestWhichRequestsAnExceptionCovers(t *testing.T) {
 	}
 }
 
-func TestBypassesOfOwnRules(t *testing.T) {
+func TestBypassesOfUserRules(t *testing.T) {
 	excepted := withException("users: [alice]")
 	may := func(verb, name string) string {
 		return fmt.Sprintf("expression: authorizer.group('quorate.dev').resource('etcds').name('%s').check('%s').allowed()", name, verb)

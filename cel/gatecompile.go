@@ -101,7 +101,7 @@ func newTypedGateEnv(self *celgo.Type, declared []*apiservercel.DeclType, variab
 
 func (r *Rule) gateEnvs() (expression, message *celgo.Env, err error) {
 	switch {
-	case r.Own != nil:
+	case r.UserSpec != nil:
 		expression, err = userRuleEnv()
 	case !r.In(LayerVAP):
 		expression, err = webhookEnv()
@@ -129,10 +129,10 @@ func compileGateRule(r *Rule) (*gateRule, error) {
 		return nil, err
 	}
 	verdict, text := []*celgo.Type{celgo.BoolType}, []*celgo.Type{celgo.StringType}
-	if r.Own != nil {
+	if r.UserSpec != nil {
 		// RuleChecker knows the types of the object's fields, which are dynamic here.
 		verdict, text = append(verdict, celgo.DynType), append(text, celgo.DynType)
-		if selector := r.Own.NamespaceSelector.LabelSelector(); selector != nil {
+		if selector := r.UserSpec.NamespaceSelector.LabelSelector(); selector != nil {
 			if g.namespaces, err = metav1.LabelSelectorAsSelector(selector); err != nil {
 				return nil, fmt.Errorf("namespaceSelector: %w", err)
 			}

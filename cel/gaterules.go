@@ -47,7 +47,7 @@ func (v *gateVars) judge(ctx context.Context, gates []*gateRule, verdict *Verdic
 		if !g.applies(v.request) {
 			continue
 		}
-		isUserRule := g.rule.Own != nil
+		isUserRule := g.rule.UserSpec != nil
 		if budget == nil || isUserRule {
 			budget = newBudget()
 		}
@@ -131,7 +131,7 @@ func (g *gateRule) evaluate(ctx context.Context, vars *gateVars, budget *uint64)
 		if better, ok := expr.MessageText(text); ok && err == nil {
 			message = better
 		}
-		if g.rule.Own != nil {
+		if g.rule.UserSpec != nil {
 			message = withID(message, g.rule.ID)
 		}
 	}

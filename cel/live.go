@@ -140,7 +140,7 @@ var liveType = apiservercel.NewObjectType("quorate.Live", nil)
 
 // liveValue is the variable live. What was not read ahead is read on first use.
 func (a *gateActivation) liveValue() ref.Val {
-	if a.ahead != nil && a.rule.rule.Own == nil {
+	if a.ahead != nil && a.rule.rule.UserSpec == nil {
 		return types.DefaultTypeAdapter.NativeToValue(a.ahead)
 	}
 	if a.live == nil {

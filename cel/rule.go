@@ -132,8 +132,8 @@ type Rule struct {
 	File string `json:"-"`
 	// Shared is set if the rule reads its folder's shared variables. Variables and Live then include those.
 	Shared *Shared `json:"-"`
-	// Own is set for a rule that was made from an AdmissionRule. See OwnRule.
-	Own *v1alpha1.AdmissionRuleSpec `json:"-"`
+	// UserSpec is set for a rule that was made from an AdmissionRule. See FromAdmissionRule.
+	UserSpec *v1alpha1.AdmissionRuleSpec `json:"-"`
 }
 
 // In reports whether the rule is enforced in the layer.

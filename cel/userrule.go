@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/cel/internal/expr"
 )
 
-// OwnRule converts an AdmissionRule to a rule of the webhook, and fills in the defaults. The
+// FromAdmissionRule converts an AdmissionRule to a rule of the webhook, and fills in the defaults. The
 // result always denies, so that its test cases do not depend on spec.action. CompileUserRule applies the action.
-func OwnRule(a *v1alpha1.AdmissionRule) *Rule {
+func FromAdmissionRule(a *v1alpha1.AdmissionRule) *Rule {
 	spec := a.Spec.DeepCopy()
 	spec.Action = cmp.Or(spec.Action, v1alpha1.RuleDeny)
 	message := strings.TrimSpace(spec.Message)
@@ -20,7 +20,7 @@ func OwnRule(a *v1alpha1.AdmissionRule) *Rule {
 		ID: a.Name, Doc: cmp.Or(strings.TrimSpace(spec.Doc), message), Resource: string(spec.Resource),
 		Expression: spec.Expression, Message: withID(message, a.Name), MessageExpression: spec.MessageExpression,
 		Reason: cmp.Or(spec.Reason, "FieldValueForbidden"), FieldPath: cmp.Or(spec.FieldPath, ".spec"),
-		Layers: []Layer{LayerWebhook}, Binds: BindsAllButController, Own: spec,
+		Layers: []Layer{LayerWebhook}, Binds: BindsAllButController, UserSpec: spec,
 	}
 	for _, v := range spec.Variables {
 		r.Variables = append(r.Variables, Variable(v))
@@ -57,7 +57,7 @@ var userActions = []Action{ActionDeny, ActionWarn, actionAudit}
 
 // UserRule is an AdmissionRule that can be evaluated. It is immutable.
 type UserRule struct {
-	// Rule is the result of OwnRule.
+	// Rule is the result of FromAdmissionRule.
 	Rule *Rule
 	// Err is set if the rule does not compile. Each request that it applies to then ends in that error.
 	Err error
@@ -72,7 +72,7 @@ type UserRule struct {
 // CompileUserRule compiles a rule without the checks of RuleChecker. A stored rule therefore stays
 // in effect after an upgrade has changed the schema or the cost estimates.
 func CompileUserRule(a *v1alpha1.AdmissionRule) *UserRule {
-	c := &UserRule{Rule: OwnRule(a)}
+	c := &UserRule{Rule: FromAdmissionRule(a)}
 	if problems := c.Rule.zoneProblems(); len(problems) > 0 {
 		c.Flaw = &problems[0]
 	}
@@ -88,10 +88,10 @@ func CompileUserRule(a *v1alpha1.AdmissionRule) *UserRule {
 	}
 	strict := *c.gate
 	strict.rule = new(*strict.rule)
-	strict.rule.Own = new(*strict.rule.Own)
-	strict.rule.Own.Exceptions = nil
+	strict.rule.UserSpec = new(*strict.rule.UserSpec)
+	strict.rule.UserSpec.Exceptions = nil
 	c.strict = &Engine{userRules: map[string][]*gateRule{c.Rule.Resource: {&strict}}}
-	c.gate.action = Action(strings.ToLower(string(c.Rule.Own.Action)))
+	c.gate.action = Action(strings.ToLower(string(c.Rule.UserSpec.Action)))
 	return c
 }
 

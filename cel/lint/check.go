@@ -38,8 +38,8 @@ type RuleChecker struct {
 // Check returns the problems of a rule that has passed schema validation. It finds unknown fields and
 // wrong types in the expressions, and limits their estimated cost as the API server does for a CRD rule.
 func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
-	r := cel.OwnRule(a)
-	problems := validateOwn(c.BuiltIn, r)
+	r := cel.FromAdmissionRule(a)
+	problems := validateUserRule(c.BuiltIn, r)
 	if len(problems) > 0 {
 		return problems
 	}
@@ -296,5 +296,5 @@ func (*typeChecker) EstimateCallCost(string, string, *checker.AstNode, []checker
 
 // UnknownZones returns those problems of Check that do not keep the rule from being evaluated.
 func (RuleChecker) UnknownZones(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
-	return cel.InSpec(cel.OwnRule(a).UnknownZones())
+	return cel.InSpec(cel.FromAdmissionRule(a).UnknownZones())
 }

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/util/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
@@ -194,8 +194,8 @@ func known[T comparable](values []T, allowed ...T) bool {
 // maxOwnID keeps the name usable as a label value.
 const maxOwnID = 63
 
-// validateOwn is Validate for an AdmissionRule, which must not have the name of one of the catalogue's rules.
-func validateOwn(c *cel.Catalogue, r *cel.Rule) (problems []cel.RuleProblem) {
+// validateUserRule is Validate for an AdmissionRule, which must not have the name of one of the catalogue's rules.
+func validateUserRule(c *cel.Catalogue, r *cel.Rule) (problems []cel.RuleProblem) {
 	want := func(ok bool, field, message string) {
 		if !ok {
 			problems = append(problems, cel.RuleProblem{Field: field, Message: message})
@@ -204,9 +204,9 @@ func validateOwn(c *cel.Catalogue, r *cel.Rule) (problems []cel.RuleProblem) {
 	_, taken := c.Rule(r.ID)
 	want(idForm.MatchString(r.ID) && len(r.ID) <= maxOwnID, "metadata.name", "must be lowercase words separated by dashes, and at most 63 characters long")
 	want(!taken && r.ID != cel.EngineRule, "metadata.name", "a built-in rule has this name; choose another")
-	want(oneLine(r.Message) && strings.TrimSpace(r.Own.Message) != "", "spec.message", "must be one line of text")
+	want(oneLine(r.Message) && strings.TrimSpace(r.UserSpec.Message) != "", "spec.message", "must be one line of text")
 	want(strings.HasPrefix(r.FieldPath, ".") && pathForm.MatchString(r.FieldPath[1:]), "spec.fieldPath", "must be a path such as .spec.replicas")
-	if _, err := metav1.LabelSelectorAsSelector(r.Own.NamespaceSelector.LabelSelector()); err != nil {
+	if _, err := metav1.LabelSelectorAsSelector(r.UserSpec.NamespaceSelector.LabelSelector()); err != nil {
 		want(false, "spec.namespaceSelector", err.Error())
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
@@ -240,7 +240,7 @@ func checkExceptions(r *cel.Rule) (problems []cel.RuleProblem) {
 	isSubject := func(name string) bool { return name == strings.TrimSpace(name) && !strings.Contains(name, "*") }
 	isNamespace := func(name string) bool { return len(validation.IsDNS1123Label(name)) == 0 }
 	isName := func(name string) bool { return len(validation.IsDNS1123Subdomain(name)) == 0 }
-	for i, e := range r.Own.Exceptions {
+	for i, e := range r.UserSpec.Exceptions {
 		want := func(ok bool, field, message string) {
 			if !ok {
 				problems = append(problems, cel.RuleProblem{Field: fmt.Sprintf("spec.exceptions[%d]%s", i, field), Message: message})

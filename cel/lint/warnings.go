@@ -14,7 +14,7 @@ import (
 // Warnings returns the likely mistakes of a rule that Check accepts, such as the read of an optional
 // field without a guard. They are no reason to refuse the rule. The time that it takes is bounded.
 func (c RuleChecker) Warnings(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
-	return cel.InSpec(Warnings(cel.OwnRule(a), v1alpha1.Group, c.CRDs))
+	return cel.InSpec(Warnings(cel.FromAdmissionRule(a), v1alpha1.Group, c.CRDs))
 }
 
 // Warnings is RuleChecker.Warnings for any rule of an API group. The fields are those of a rule

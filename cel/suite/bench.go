@@ -151,7 +151,7 @@ func (b *bench) judge(ctx context.Context, t *trial, w *watcher) (results.CaseRe
 		verdict := b.ask(ctx, layer, t)
 		l := results.LayerResult{Layer: layer, Verdict: verdict.Outcome}
 		want := t.c.Expect.Of(layer, t.c.Operation, t.c.Subresource)
-		if want.Verdict == casefile.Warn && t.rule.Own != nil && t.rule.Own.Action == v1alpha1.RuleWarn {
+		if want.Verdict == casefile.Warn && t.rule.UserSpec != nil && t.rule.UserSpec.Action == v1alpha1.RuleWarn {
 			want.Verdict = cel.Deny // An AdmissionRule is tested as if it denied.
 		}
 		l.Failures = casefile.Compare(want, verdict)

@@ -29,8 +29,8 @@ func (b *bench) predict(ctx context.Context, layer cel.Layer, t *trial) (LayerVe
 	var reason string
 	var err error
 	switch match := b.folder.Catalogue.Match; {
-	case t.rule.Own != nil:
-		v.Verdict, reason = predictOwn(ctx, t)
+	case t.rule.UserSpec != nil:
+		v.Verdict, reason = predictUserRule(ctx, t)
 	case match != nil && v.Verdict.Outcome != casefile.Skip && layer != cel.LayerCRD && (layer != cel.LayerWebhook || t.of.BuiltIn != nil):
 		reason, err = whyNotSelected(ctx, match.For(t.request.Resource), t)
 	}
@@ -46,11 +46,11 @@ func (b *bench) predict(ctx context.Context, layer cel.Layer, t *trial) (LayerVe
 	return v, err
 }
 
-// predictOwn returns an AdmissionRule's verdict in a namespace that it selects, and why it does not select that of the request.
-func predictOwn(ctx context.Context, t *trial) (_ cel.Verdict, reason string) {
-	object := &v1alpha1.AdmissionRule{Spec: *t.rule.Own}
+// predictUserRule returns an AdmissionRule's verdict in a namespace that it selects, and why it does not select that of the request.
+func predictUserRule(ctx context.Context, t *trial) (_ cel.Verdict, reason string) {
+	object := &v1alpha1.AdmissionRule{Spec: *t.rule.UserSpec}
 	object.Name, object.Spec.NamespaceSelector = t.rule.ID, nil
-	if selector, set := t.rule.Own.NamespaceSelector.LabelSelector(), labels.Set(t.request.NamespaceLabels); !Selects(selector, set) {
+	if selector, set := t.rule.UserSpec.NamespaceSelector.LabelSelector(), labels.Set(t.request.NamespaceLabels); !Selects(selector, set) {
 		reason = fmt.Sprintf("the namespace has the labels %s, which do not match %s", set, metav1.FormatLabelSelector(selector))
 	}
 	return new(cel.Engine).WithUserRules(cel.CompileUserRule(object)).Judge(ctx, t.request), reason

@@ -36,10 +36,10 @@ type Folder struct {
 	// Problems are case files that cannot be used; the others can.
 	Problems []results.Problem
 
-	kinds   map[string]*standin.Kind
-	source  manifestfile.Source // of policy.yaml
-	Library *standin.Library
-	Own     []*OwnRule
+	kinds     map[string]*standin.Kind
+	source    manifestfile.Source // of policy.yaml
+	Library   *standin.Library
+	UserRules []*UserRule
 }
 
 // LoadFolder reads a folder's rules, CRDs and cases. An error means that nothing
@@ -60,7 +60,7 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 	if f.Library, err = readLibrary(fsys, dir, f.Policy, f.source); err != nil {
 		return nil, err
 	}
-	if f.Own, err = OwnRules(f.Library, fsys); err != nil {
+	if f.UserRules, err = UserRules(f.Library, fsys); err != nil {
 		return nil, err
 	}
 	f.Catalogue, err = cel.Load(fsys, dir)
@@ -112,7 +112,7 @@ func (f *Folder) readCRDs(fsys fs.FS) ([]*apiextensionsv1.CustomResourceDefiniti
 
 // rule finds a rule file's rule or an AdmissionRule.
 func (f *Folder) rule(id string) (*cel.Rule, bool) {
-	return (&cel.Catalogue{Rules: slices.Concat(f.Catalogue.Rules, rulesOf(f.Own))}).Rule(id)
+	return (&cel.Catalogue{Rules: slices.Concat(f.Catalogue.Rules, rulesOf(f.UserRules))}).Rule(id)
 }
 
 func (f *Folder) loadCases(fsys fs.FS) error {

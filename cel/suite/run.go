@@ -90,20 +90,20 @@ func (r *runner) run(ctx context.Context) error {
 	if err := r.measureShared(ctx); err != nil {
 		return err
 	}
-	for _, own := range r.folder.Own {
-		if err := r.runOwnRule(ctx, own); err != nil {
+	for _, own := range r.folder.UserRules {
+		if err := r.runUserRule(ctx, own); err != nil {
 			return err
 		}
 	}
 	return r.runPlain(ctx)
 }
 
-func (r *runner) runOwnRule(ctx context.Context, own *OwnRule) error {
+func (r *runner) runUserRule(ctx context.Context, own *UserRule) error {
 	if err := own.errorsOf(r.FS, own.UnknownZones); err != nil {
 		r.Problems(own.File, err)
 		return nil
 	}
-	alone, err := OwnRuleFolder(own.rule)
+	alone, err := UserRuleFolder(own.rule)
 	var b *bench
 	if err == nil {
 		b, err = newBench(alone)

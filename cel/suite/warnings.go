@@ -9,7 +9,7 @@ import (
 )
 
 // Place returns where a problem of an AdmissionRule is in its file.
-func (o *OwnRule) Place(fsys fs.FS, p cel.RuleProblem) manifestfile.Position {
+func (o *UserRule) Place(fsys fs.FS, p cel.RuleProblem) manifestfile.Position {
 	if p.Line == 0 {
 		return o.Source().At(manifestfile.SplitPath(p.Field)...)
 	}
@@ -19,7 +19,7 @@ func (o *OwnRule) Place(fsys fs.FS, p cel.RuleProblem) manifestfile.Position {
 // warnOfRule also takes a rule file. Nothing refuses an unknown zone there.
 func (r *runner) warnOfRule(f *Folder, rule *cel.Rule, place manifestfile.Placers) {
 	prefix := ""
-	if rule.Own != nil {
+	if rule.UserSpec != nil {
 		prefix = "spec."
 	}
 	for _, p := range append(lint.Warnings(rule, f.Catalogue.Group, f.CRDs), rule.UnknownZones()...) {

@@ -196,7 +196,7 @@ func (c *checker) check(ctx context.Context, s *subject) results.CaseResult {
 	} else if !manifestfile.BlocksRules(s.faults) {
 		findings = append(findings, s.of.JudgeByCRD(ctx, s.request).Findings...)
 	}
-	inRules := append(faultsOfFindings(findings), c.ownRuleFaults(s)...)
+	inRules := append(faultsOfFindings(findings), c.userRuleFaults(s)...)
 	if all := slices.Concat(s.faults, inRules); len(all) > 0 {
 		result.At = s.Source().At(all[0].Path...)
 	}
@@ -265,12 +265,12 @@ func faultsOfFindings(findings []cel.Finding) (faults []manifestfile.Fault) {
 	return faults
 }
 
-// ownRuleFaults checks an AdmissionRule as the webhook does.
-func (c *checker) ownRuleFaults(s *subject) (faults []manifestfile.Fault) {
-	if len(s.faults) > 0 || s.isDeletion() || !s.Is(v1alpha1.GroupVersion.String(), standin.OwnRuleKind) {
+// userRuleFaults checks an AdmissionRule as the webhook does.
+func (c *checker) userRuleFaults(s *subject) (faults []manifestfile.Fault) {
+	if len(s.faults) > 0 || s.isDeletion() || !s.Is(v1alpha1.GroupVersion.String(), standin.UserRuleKind) {
 		return nil
 	}
-	if _, err := suite.ReadOwnRule(c.library, c.FS, s.Manifest); err != nil {
+	if _, err := suite.ReadUserRule(c.library, c.FS, s.Manifest); err != nil {
 		for _, one := range manifestfile.Flatten(err) {
 			_, problem := manifestfile.PositionOf(one, manifestfile.Position{})
 			path, _, _ := strings.Cut(problem, ": ")

@@ -54,7 +54,7 @@ func (c *checker) loadRules(inputs []manifestfile.Manifest) (folders []*suite.Fo
 
 func (c *checker) hasRules(folders []*suite.Folder) bool {
 	return slices.ContainsFunc(folders, (*suite.Folder).HasRuleFiles) || slices.ContainsFunc(c.library.Manifests, func(m manifestfile.Manifest) bool {
-		return slices.Contains([]string{standin.OwnRuleKind, standin.PolicyKind, standin.BindingKind, standin.CRDKind}, m.Kind())
+		return slices.Contains([]string{standin.UserRuleKind, standin.PolicyKind, standin.BindingKind, standin.CRDKind}, m.Kind())
 	})
 }
 
@@ -144,7 +144,7 @@ func (c *checker) loadFile(file string) (*suite.Folder, error) {
 		return nil, fmt.Errorf("%w: the file has no manifest; for rule files, name their directory", suite.ErrNoFolder)
 	}
 	f := &suite.Folder{Library: &standin.Library{Manifests: manifests}}
-	f.Own, err = suite.OwnRules(f.Library, c.FS)
+	f.UserRules, err = suite.UserRules(f.Library, c.FS)
 	return f, err
 }
 
@@ -192,9 +192,9 @@ func (c *checker) addJudges(folders []*suite.Folder, subjects []*subject) {
 	}
 	for _, m := range definitions {
 		switch {
-		case m.Is(v1alpha1.GroupVersion.String(), standin.OwnRuleKind):
-			if own, err := suite.ReadOwnRule(c.library, c.FS, m); err == nil { // Its folder or its own case reports the error.
-				c.addOwnRule(own)
+		case m.Is(v1alpha1.GroupVersion.String(), standin.UserRuleKind):
+			if own, err := suite.ReadUserRule(c.library, c.FS, m); err == nil { // Its folder or its own case reports the error.
+				c.addUserRule(own)
 			}
 		case m.Group() != admissionv1.GroupName:
 		case m.Kind() == standin.PolicyKind:

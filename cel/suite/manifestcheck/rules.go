@@ -171,20 +171,20 @@ func (o *offline) Read(cel.LiveTarget) (any, error) {
 
 func (*offline) NamespaceLabels(string) (map[string]string, error) { return nil, cel.ErrNoCluster }
 
-// addOwnRule only warns of an unknown zone, because a stored rule with one stays in effect.
-func (c *checker) addOwnRule(own *suite.OwnRule) {
+// addUserRule only warns of an unknown zone, because a stored rule with one stays in effect.
+func (c *checker) addUserRule(own *suite.UserRule) {
 	for _, p := range own.UnknownZones {
 		c.Warn(own.Place(c.FS, p), p.Field+": "+p.Message+"; kubectl apply refuses a new or changed spec with this zone")
 	}
 	if !c.isGiven(own.Manifest) {
-		c.warnOfOwnRule(own)
+		c.warnOfUserRule(own)
 	}
-	c.judges = append(c.judges, c.ownJudge(cel.CompileUserRule(own.Object)))
+	c.judges = append(c.judges, c.userRuleJudge(cel.CompileUserRule(own.Object)))
 }
 
-func (c *checker) ownJudge(own *cel.UserRule) manifestJudge {
+func (c *checker) userRuleJudge(own *cel.UserRule) manifestJudge {
 	rule, reads := own.Rule, syntax.ReadsOfRule(own.Rule)
-	selector := rule.Own.NamespaceSelector.LabelSelector()
+	selector := rule.UserSpec.NamespaceSelector.LabelSelector()
 	byName, readsLabels := onlyByName(selector)
 	engine := new(cel.Engine).WithUserRules(own)
 	return func(ctx context.Context, s *subject) cel.Verdict {
@@ -240,8 +240,8 @@ func onlyByName(selector *metav1.LabelSelector) (byName *metav1.LabelSelector, r
 	return byName, len(byName.MatchLabels)+len(byName.MatchExpressions) < len(selector.MatchLabels)+len(selector.MatchExpressions)
 }
 
-// warnOfOwnRule gives the warnings of kubectl apply.
-func (c *checker) warnOfOwnRule(own *suite.OwnRule) {
+// warnOfUserRule gives the warnings of kubectl apply.
+func (c *checker) warnOfUserRule(own *suite.UserRule) {
 	rules, _ := suite.RuleChecker() // Reading the rule has reported the error.
 	for _, p := range append(rules.Warnings(own.Object), cel.ExpiredExceptions(own.Object, c.Now)...) {
 		c.Warn(own.Place(c.FS, p), p.Field+": "+p.Message)
@@ -253,7 +253,7 @@ var anyUser = authenticationv1.UserInfo{Groups: []string{user.AllAuthenticated}}
 
 // exceptionForSomeUser returns an exception that would cover a request if one of its users made it, or nil.
 func exceptionForSomeUser(rule *cel.Rule, r cel.Request) *v1alpha1.RuleException {
-	for _, e := range rule.Own.Exceptions {
+	for _, e := range rule.UserSpec.Exceptions {
 		r.User = authenticationv1.UserInfo{Username: append(slices.Clone(e.Users), "")[0], Groups: e.Groups}
 		if found := rule.ExceptionFor(&r); found != nil {
 			return found

@@ -15,10 +15,10 @@ import (
 
 // The kinds of manifests that have CEL.
 const (
-	CRDKind     = "CustomResourceDefinition"
-	PolicyKind  = "ValidatingAdmissionPolicy"
-	BindingKind = "ValidatingAdmissionPolicyBinding"
-	OwnRuleKind = "AdmissionRule"
+	CRDKind      = "CustomResourceDefinition"
+	PolicyKind   = "ValidatingAdmissionPolicy"
+	BindingKind  = "ValidatingAdmissionPolicyBinding"
+	UserRuleKind = "AdmissionRule"
 )
 
 // QuorateCRDs are shared, and must not be modified.

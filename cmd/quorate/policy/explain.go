@@ -104,7 +104,7 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 	if err != nil {
 		return err
 	}
-	told := explanation{Rule: *rule, Layers: notesOf(rule), AdmissionRule: rule.Own}
+	told := explanation{Rule: *rule, Layers: notesOf(rule), AdmissionRule: rule.UserSpec}
 	if request != nil {
 		if o.rules != EmbeddedRules {
 			o.rules = path.Dir(rule.File) // The flag may name several directories.
@@ -258,8 +258,8 @@ func readObject(name string) (map[string]any, error) {
 // explainRequest judges by the folder's CRDs, or by those that this binary
 // carries along with its rules.
 func explainRequest(ctx context.Context, dir string, rule *cel.Rule, c *casefile.Case) (*suite.Explained, error) {
-	if rule.Own != nil {
-		alone, err := suite.OwnRuleFolder(rule)
+	if rule.UserSpec != nil {
+		alone, err := suite.UserRuleFolder(rule)
 		if err != nil {
 			return nil, err
 		}

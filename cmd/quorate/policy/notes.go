@@ -17,7 +17,7 @@ type layerNotes struct {
 }
 
 func notesOf(r *cel.Rule) []layerNotes {
-	if r.Own != nil {
+	if r.UserSpec != nil {
 		return []layerNotes{{cel.LayerWebhook, true, append(webhookNotes(r), "is the only layer that enforces AdmissionRules")}}
 	}
 	return []layerNotes{

@@ -97,7 +97,7 @@ func loadListedRules(pattern string) (all *cel.Catalogue, _ error) {
 		return nil, err
 	}
 	for _, dir := range dirs {
-		switch catalogue, err := loadWithOwnRules(dir); {
+		switch catalogue, err := loadWithUserRules(dir); {
 		case errors.Is(err, cel.ErrNoRules):
 		case err != nil:
 			return nil, err
@@ -115,12 +115,12 @@ func loadListedRules(pattern string) (all *cel.Catalogue, _ error) {
 	return all, nil
 }
 
-func loadWithOwnRules(dir string) (*cel.Catalogue, error) {
+func loadWithUserRules(dir string) (*cel.Catalogue, error) {
 	catalogue, err := LoadRules(dir)
 	if err != nil && !errors.Is(err, cel.ErrNoRules) {
 		return nil, err
 	}
-	own, failure := suite.ReadOwnRules(suite.HostFS{}, dir)
+	own, failure := suite.ReadUserRules(suite.HostFS{}, dir)
 	if failure != nil || len(own) == 0 {
 		return catalogue, cmp.Or(failure, err)
 	}

@@ -45,13 +45,13 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 	p.line("Resource  %s", resource)
 	p.line("Runs on   %s", judgedOn(r))
 	p.line("Binds     %s", r.EffectiveBinding())
-	if r.Own != nil && r.Own.NamespaceSelector != nil {
-		p.line("Only in   namespaces with %s", metav1.FormatLabelSelector(r.Own.NamespaceSelector.LabelSelector()))
+	if r.UserSpec != nil && r.UserSpec.NamespaceSelector != nil {
+		p.line("Only in   namespaces with %s", metav1.FormatLabelSelector(r.UserSpec.NamespaceSelector.LabelSelector()))
 	}
 	switch {
-	case r.Action == cel.ActionWarn, r.Own != nil && r.Own.Action == v1alpha1.RuleWarn:
+	case r.Action == cel.ActionWarn, r.UserSpec != nil && r.UserSpec.Action == v1alpha1.RuleWarn:
 		p.line("Result    a warning")
-	case r.Own != nil && r.Own.Action == v1alpha1.RuleAudit:
+	case r.UserSpec != nil && r.UserSpec.Action == v1alpha1.RuleAudit:
 		p.line("Result    an entry in the audit log")
 	default:
 		p.line("Result    %s at %s", r.Reason, strings.TrimPrefix(r.Path+r.FieldPath, "."))
@@ -64,8 +64,8 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 	if r.MessageExpression != "" {
 		p.block("Message expression (takes precedence over the message)", r.MessageExpression)
 	}
-	if r.Own != nil {
-		for _, e := range r.Own.Exceptions {
+	if r.UserSpec != nil {
+		for _, e := range r.UserSpec.Exceptions {
 			p.block("Exception "+e.Name, describeException(e))
 		}
 	}

@@ -68,7 +68,7 @@ func (c Config) judgeRefusal(ctx context.Context, err error) Finding {
 		return Finding{Failed, fmt.Sprintf("the API server failed to call the webhook: %s", r.Message),
 			"See the manager, webhook-endpoints and serving-certificate checks. " +
 				"To make a change while the webhook is down, delete the ValidatingWebhookConfiguration " + c.Names.Webhook + "."}
-	case r.Layer == why.LayerWebhook && r.By == why.WebhookName && c.isOwnRule(ctx, r.Rule):
+	case r.Layer == why.LayerWebhook && r.By == why.WebhookName && c.isUserRule(ctx, r.Rule):
 		return Finding{State: OK, Seen: "the webhook responded to a dry-run request, which AdmissionRule " + r.Rule + " refuses"}
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName:
 		return Finding{Warning, fmt.Sprintf("the webhook responds, but refuses a request that this version allows: %s", r.Message),
@@ -81,7 +81,7 @@ func (c Config) judgeRefusal(ctx context.Context, err error) Finding {
 		"Resolve that refusal, then run this command again."}
 }
 
-func (c Config) isOwnRule(ctx context.Context, name string) bool {
+func (c Config) isUserRule(ctx context.Context, name string) bool {
 	if c.Rules == nil || name == "" {
 		return false
 	}

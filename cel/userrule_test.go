@@ -42,7 +42,7 @@ func scaleIn(t *testing.T, cluster *fakeCluster) *cel.Request {
 	}
 }
 
-func TestOwnRules(t *testing.T) {
+func TestUserRules(t *testing.T) {
 	const needsBackup = "expression: facts.lastVerifiedBackup < now\n"
 	const unreadable = "read facts.lastVerifiedBackup: timeout"
 	for _, tt := range []struct {
@@ -117,12 +117,13 @@ func TestSlowWarningCausesNoRefusal(t *testing.T) {
 }
 
 func TestRuleOverOldSelfSkipsCreations(t *testing.T) {
-	if got := cel.OwnRule(ruletest.AdmissionRule(t, "r", "expression: self.spec == oldSelf.spec")).RunsOn(); !slices.Equal(got, []cel.Operation{cel.Update}) {
+	rule := ruletest.AdmissionRule(t, "r", "expression: self.spec == oldSelf.spec")
+	if got := cel.FromAdmissionRule(rule).RunsOn(); !slices.Equal(got, []cel.Operation{cel.Update}) {
 		t.Errorf("the rule runs on %v", got)
 	}
 }
 
-func TestOwnRuleReadsOnlyWhatItNeeds(t *testing.T) {
+func TestUserRuleReadsOnlyWhatItNeeds(t *testing.T) {
 	cluster := &fakeCluster{objects: map[string]any{"etcds": []any{}}}
 	rule := cel.CompileUserRule(ruletest.AdmissionRule(t, "r", `
 live: {all: {resource: etcds}, backups: {resource: etcdbackups}}
@@ -218,7 +219,7 @@ func TestBothKindsOfRulesHaveTheSameVariables(t *testing.T) {
 	} {
 		user := cel.CompileUserRule(ruletest.AdmissionRule(t, "r", fmt.Sprintf("{live: {all: {resource: etcds}}, expression: %q}", expression)))
 		file := *user.Rule
-		file.Own = nil
+		file.UserSpec = nil
 		builtIn, err := cel.New(&cel.Catalogue{Group: "quorate.dev", Rules: []*cel.Rule{&file}}, crds)
 		if err != nil {
 			t.Fatal(err)

@@ -18,8 +18,8 @@ import (
 // QuorateController is the controller's user name in a default installation.
 const QuorateController = "system:serviceaccount:quorate-system:quorate-controller"
 
-// OwnRule is an AdmissionRule in a file.
-type OwnRule struct {
+// UserRule is an AdmissionRule in a file.
+type UserRule struct {
 	manifestfile.Manifest
 	Object *v1alpha1.AdmissionRule
 	rule   *cel.Rule
@@ -27,25 +27,25 @@ type OwnRule struct {
 	UnknownZones []cel.RuleProblem
 }
 
-// OwnRules reads the library's AdmissionRules, and checks them as a cluster does when they are applied, but for unknownZones.
-func OwnRules(l *standin.Library, fsys fs.FS) ([]*OwnRule, error) {
-	var all []*OwnRule
+// UserRules reads the library's AdmissionRules, and checks them as a cluster does when they are applied, but for unknownZones.
+func UserRules(l *standin.Library, fsys fs.FS) ([]*UserRule, error) {
+	var all []*UserRule
 	var problems []error
-	for _, m := range l.All(standin.OwnRuleKind) {
-		if first, _ := l.Find(standin.OwnRuleKind, m.Name()); first != m {
+	for _, m := range l.All(standin.UserRuleKind) {
+		if first, _ := l.Find(standin.UserRuleKind, m.Name()); first != m {
 			problems = append(problems, m.Errorf([]string{"metadata", "name"}, "AdmissionRule %s is also defined in %s", m.Name(), first.File))
 		}
-		own, err := ReadOwnRule(l, fsys, m)
+		own, err := ReadUserRule(l, fsys, m)
 		all, problems = append(all, own), append(problems, err)
 	}
 	return all, errors.Join(problems...)
 }
 
-func ReadOwnRule(l *standin.Library, fsys fs.FS, m manifestfile.Manifest) (*OwnRule, error) {
+func ReadUserRule(l *standin.Library, fsys fs.FS, m manifestfile.Manifest) (*UserRule, error) {
 	if want := v1alpha1.GroupVersion.String(); m.APIVersion() != want {
 		return nil, m.Errorf([]string{"apiVersion"}, "apiVersion: must be %s", want)
 	}
-	k, err := l.KindOf(v1alpha1.GroupVersion, standin.OwnRuleKind)
+	k, err := l.KindOf(v1alpha1.GroupVersion, standin.UserRuleKind)
 	if err != nil {
 		return nil, err
 	}
@@ -56,16 +56,16 @@ func ReadOwnRule(l *standin.Library, fsys fs.FS, m manifestfile.Manifest) (*OwnR
 	if len(faults) > 0 {
 		return nil, m.FaultsOf(faults)
 	}
-	own := &OwnRule{Manifest: m, Object: &v1alpha1.AdmissionRule{}}
+	own := &UserRule{Manifest: m, Object: &v1alpha1.AdmissionRule{}}
 	if err := m.Decode(own.Object); err != nil {
 		return nil, err
 	}
-	own.rule = cel.OwnRule(own.Object)
+	own.rule = cel.FromAdmissionRule(own.Object)
 	own.rule.File = m.File
 	return own, own.check(fsys)
 }
 
-func (o *OwnRule) check(fsys fs.FS) error {
+func (o *UserRule) check(fsys fs.FS) error {
 	checker, err := RuleChecker()
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (o *OwnRule) check(fsys fs.FS) error {
 	return o.errorsOf(fsys, found)
 }
 
-func (o *OwnRule) errorsOf(fsys fs.FS, found []cel.RuleProblem) error {
+func (o *UserRule) errorsOf(fsys fs.FS, found []cel.RuleProblem) error {
 	var problems []error
 	for _, p := range found {
 		problems = append(problems, o.Source().Errorf(o.Place(fsys, p), "%s: %s", p.Field, p.Message))
@@ -94,8 +94,8 @@ var RuleChecker = sync.OnceValues(func() (lint.RuleChecker, error) {
 	return lint.RuleChecker{BuiltIn: builtIn, CRDs: crds}, err
 })
 
-// ReadOwnRules returns the AdmissionRules of a folder.
-func ReadOwnRules(fsys fs.FS, dir string) ([]*cel.Rule, error) {
+// ReadUserRules returns the AdmissionRules of a folder.
+func ReadUserRules(fsys fs.FS, dir string) ([]*cel.Rule, error) {
 	policy, settings, err := readPolicy(fsys, dir)
 	if err != nil {
 		return nil, err
@@ -104,23 +104,23 @@ func ReadOwnRules(fsys fs.FS, dir string) ([]*cel.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := OwnRules(l, fsys)
+	own, err := UserRules(l, fsys)
 	if err != nil {
 		return nil, err
 	}
 	return rulesOf(own), nil
 }
 
-func rulesOf(own []*OwnRule) (all []*cel.Rule) {
+func rulesOf(own []*UserRule) (all []*cel.Rule) {
 	for _, o := range own {
 		all = append(all, o.rule)
 	}
 	return all
 }
 
-// OwnRuleFolder returns a folder with one AdmissionRule and no cases. Such a rule is always
+// UserRuleFolder returns a folder with one AdmissionRule and no cases. Such a rule is always
 // tested alone, because it does not depend on other rules.
-func OwnRuleFolder(rule *cel.Rule) (*Folder, error) {
+func UserRuleFolder(rule *cel.Rule) (*Folder, error) {
 	f := &Folder{Catalogue: &cel.Catalogue{Group: v1alpha1.Group, Rules: []*cel.Rule{rule}}}
 	f.Policy.Controller = QuorateController
 	crds, err := standin.QuorateCRDs()
