@@ -3,8 +3,6 @@
 version: "2"
 
 run:
-  # The language version of go.mod. The linter would take that of its toolchain line, which it does not know.
-  go: "1.26"
   # In CI it gets only the time that the tests leave.
   timeout: 80m
   # The long tests have these tags: without them, what only they use seems unused.

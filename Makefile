@@ -26,9 +26,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 # The oldest and the newest supported Kubernetes.
 OLDEST  := 1.33
 NEWEST  := 1.37
-# How long each of the two steps of `make test-fuzz` lasts.
-# A count: a time that runs out in the middle of an input fails a run by itself
-# (golang/go#75804, mended in Go 1.27).
+# How long each of the two steps of `make test-fuzz` lasts: a count of inputs, or a time.
 FUZZTIME ?= 12000x
 # `make bench ONLY=regexp` runs a part.
 ONLY ?=

@@ -25,5 +25,8 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: 26
       # Real nodes need root. The runner has no micromamba, and can reach the makers' releases.
       - run: sudo env "PATH=$PATH" QUORATE_DOWNLOADS=on VULNDB=https://vuln.go.dev .ci/run

@@ -67,7 +67,7 @@ func (b *Tab) Audit(name string) {
 	}
 }
 
-const axePackage = "axe-core@4.14.1"
+const axePackage = "axe-core@4.14.2"
 
 // axe returns the script of axe-core, which is fetched into bin once.
 var axe = sync.OnceValues(func() ([]byte, error) {

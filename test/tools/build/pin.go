@@ -99,12 +99,8 @@ func allReleases(root string) ([]release, error) {
 	if err != nil {
 		return nil, err
 	}
-	linter, err := linterPlanFor(root, prebuiltLinterGo)
-	if err != nil {
-		return nil, err
-	}
 	var out []release
-	for _, p := range append(plans, helm, linter) {
+	for _, p := range append(plans, helm) {
 		for _, t := range p.targets {
 			if t.release.url != "" {
 				out = append(out, t.release.on("amd64"), t.release.on("arm64"))

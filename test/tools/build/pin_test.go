@@ -14,11 +14,10 @@ func pinnable(t *testing.T) string {
 	t.Helper()
 	root := repository(t)
 	for folder, module := range map[string]string{
-		"containerd":    "github.com/containerd/containerd/v2 v2.0.1",
-		"helm":          "helm.sh/helm/v4 v4.0.7",
-		"golangci-lint": "github.com/golangci/golangci-lint/v2 v2.0.5",
-		"coredns":       "github.com/coredns/coredns v1.0.2",
-		"etcd-3.6":      "go.etcd.io/etcd/etcdctl/v3 v3.6.3\n\tgo.etcd.io/etcd/etcdutl/v3 v3.6.3\n\tgo.etcd.io/etcd/server/v3 v3.6.3",
+		"containerd": "github.com/containerd/containerd/v2 v2.0.1",
+		"helm":       "helm.sh/helm/v4 v4.0.7",
+		"coredns":    "github.com/coredns/coredns v1.0.2",
+		"etcd-3.6":   "go.etcd.io/etcd/etcdctl/v3 v3.6.3\n\tgo.etcd.io/etcd/etcdutl/v3 v3.6.3\n\tgo.etcd.io/etcd/server/v3 v3.6.3",
 	} {
 		write(t, filepath.Join(root, "test/tools", folder, "go.mod"), "module tools\n\nrequire (\n\t"+module+"\n)\n")
 	}
@@ -64,7 +63,7 @@ func TestPinsWhatIsPublished(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(pinned) != len(all)-1 || len(all) != 26 {
+	if len(pinned) != len(all)-1 || len(all) != 24 {
 		t.Errorf("%d of %d are pinned", len(pinned), len(all))
 	}
 	for _, r := range all {

@@ -64,12 +64,6 @@ func helmRelease(version string) release {
 	return release{url: url, member: "linux-{arch}/helm", sums: url + ".sha256sum"}
 }
 
-func linterRelease(version string) release {
-	folder := "https://github.com/golangci/golangci-lint/releases/download/" + version + "/"
-	name := "golangci-lint-" + strings.TrimPrefix(version, "v")
-	return release{url: folder + name + "-linux-{arch}.tar.gz", member: name + "-linux-{arch}/golangci-lint", sums: folder + name + "-checksums.txt"}
-}
-
 // sumsFile has the SHA-256 of each official release that may be used, and its URL:
 // one a line, in the form of sha256sum.
 func sumsFile(root string) string {

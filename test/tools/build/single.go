@@ -41,28 +41,18 @@ func helmPlan(root string) (*plan, error) {
 	}, nil
 }
 
-// prebuiltLinterGo is the Go minor that the linter's prebuilt binaries were built with.
-const prebuiltLinterGo = "go1.26"
-
-// linterPlan returns the plan for golangci-lint. Every source has the same version, so that
-// all developers get the same findings. The linter cannot read packages of a newer Go than
-// it was built with, so each Go minor has its own folder.
+// linterPlan returns the plan for golangci-lint. The linter cannot read packages of a newer Go
+// than it was built with, so it is always built from source, into a folder for each Go minor.
 func linterPlan(root string) (*plan, error) {
-	return linterPlanFor(root, goversion.Lang(runtime.Version()))
-}
-
-func linterPlanFor(root, goMinor string) (*plan, error) {
 	const path = "github.com/golangci/golangci-lint/v2"
 	module := filepath.Join(root, "test", "tools", "golangci-lint")
 	version, err := pinned(module, path)
 	if err != nil {
 		return nil, err
 	}
-	linter := target{name: "golangci-lint", version: version, module: module, pkg: path + "/cmd/golangci-lint", flags: []string{"-ldflags=-s -w"}}
-	if goMinor == prebuiltLinterGo {
-		linter.release, linter.conda = linterRelease(version), condaPackage{"golangci-lint", strings.TrimPrefix(version, "v")}
-	}
-	return &plan{dir: filepath.Join(root, "bin", "golangci-lint-"+goMinor), targets: []target{linter}}, nil
+	return &plan{dir: filepath.Join(root, "bin", "golangci-lint-"+goversion.Lang(runtime.Version())), targets: []target{{
+		name: "golangci-lint", version: version, module: module, pkg: path + "/cmd/golangci-lint", flags: []string{"-ldflags=-s -w"},
+	}}}, nil
 }
 
 // actionlintPlan returns the plan for the checker of GitHub Actions workflows.
