@@ -242,3 +242,11 @@ func TestEmptyFieldsOfARequestAreAbsent(t *testing.T) {
 		t.Errorf("got %+v, want all fields to be absent", f)
 	}
 }
+
+// The manager compiles stored rules outside any request, so a crash of the compiler would end the process.
+func TestRuleThatCrashesTheCompilerIsBroken(t *testing.T) {
+	rule := ruletest.AdmissionRule(t, "r", `expression: "[?self.options[?request.name]] == []"`)
+	if compiled := cel.CompileUserRule(rule); !strings.Contains(fmt.Sprint(compiled.Err), "the CEL compiler fails") {
+		t.Errorf("got %v, want the rule to be broken", compiled.Err)
+	}
+}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/internal/crdschema"
 )
 
@@ -218,7 +219,7 @@ func (x *typeChecker) compile(field, expression string, want *celgo.Type) (_ *ce
 		problem.Field = field
 		return nil, 0, []cel.RuleProblem{problem}
 	}
-	checked, issues := x.env.Compile(expression)
+	checked, issues := expr.Check(x.env, expression)
 	for _, e := range issues.Errors() {
 		line, column := max(e.Location.Line(), 1), max(e.Location.Column(), 0)+1
 		problems = append(problems, cel.RuleProblem{Field: field, Line: line, Column: column, Message: e.Message})

@@ -26,6 +26,7 @@ func TestRuleChecker(t *testing.T) {
 		{"labels", "expression: self.metadata.?labels[?'team'].hasValue() && self.metadata.namespace != 'x'", ""},
 		{"times", "expression: now - timestamp(self.metadata.creationTimestamp) > duration('1h')", ""},
 		{"zones", "expression: now.getDayOfWeek('Europe/Berlin') + now.getHours('-08:00') + now.getDate('UTC') + now.getMonth() > 0", ""},
+		{"crash", `expression: "[?dyn(self).options[?request.name]] == []"`, "spec.expression: line 1, column 1: the CEL compiler fails"},
 		{"misspelt-zone", "expression: true || now.getHours('Europe/Berlim') < 17",
 			`spec.expression: line 1, column 22: unknown time zone "Europe/Berlim"`},
 		{"zone-of-the-machine", "expression: now.getHours('Local') < 17", ""},

@@ -22,10 +22,21 @@ func BaseEnvSet() *environment.EnvSet {
 	return environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion())
 }
 
+// Check parses an expression and checks its types. cel-go panics on some expressions, such as a list with an optional
+// element of a dynamic type. The manager compiles users' rules outside any request, where a panic would end the process.
+func Check(env *celgo.Env, expression string) (checked *celgo.Ast, issues *celgo.Issues) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			checked, issues = nil, celgo.ErrorAsIssues(fmt.Errorf("the CEL compiler fails on this expression, so write it another way: %v", cause))
+		}
+	}()
+	return env.Compile(expression)
+}
+
 // Compile compiles with the API server's limits, for one of the types
 // wanted.
 func Compile(env *celgo.Env, expression string, want ...*celgo.Type) (celgo.Program, *celgo.Ast, error) {
-	checked, issues := env.Compile(expression)
+	checked, issues := Check(env, expression)
 	if issues.Err() != nil {
 		return nil, nil, issues.Err()
 	}
