@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -70,7 +71,7 @@ func cloudIdentity(ctx context.Context, region string) (aws.Credentials, error) 
 	return provider.(aws.CredentialsProvider).Retrieve(ctx)
 }
 
-// newProvider returns a provider with an empty cache. It reports the end of credentials too early by the margin.
+// newProvider returns a provider with an empty cache. It renews credentials when only the margin is left.
 func newProvider(ctx context.Context, region string, margin time.Duration) (aws.CredentialsProvider, error) {
 	c, err := loadAWSConfig(ctx, region, margin)
 	return c.Credentials, err
@@ -89,6 +90,9 @@ func (o Options) credentialsUntil(ctx context.Context, end time.Time) (aws.Crede
 		if fresh, err := provider.Retrieve(ctx); err == nil && !endsBefore(fresh, longest.Expires) {
 			longest = fresh
 		}
+	}
+	if longest.Expired() { // The SDK goes on returning them while their issuer is down.
+		return aws.Credentials{}, noIdentity{"the store's temporary credentials have expired", errors.New("they could not be renewed")}
 	}
 	return longest, nil
 }

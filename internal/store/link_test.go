@@ -47,8 +47,8 @@ func TestLinkLastsAsLongAsPossible(t *testing.T) {
 		"enough time is left":      {[]time.Duration{6 * time.Hour, 7 * time.Hour}, "key-1", 2 * time.Hour},
 		"little time is left":      {[]time.Duration{3 * time.Minute, time.Hour}, "key-2", time.Hour},
 		"new ones outlast it":      {[]time.Duration{3 * time.Minute, 6 * time.Hour}, "key-2", 2 * time.Hour},
-		"new ones would end first": {[]time.Duration{time.Hour, 15 * time.Minute}, "key-1", time.Hour - renewBefore},
-		"the issuer fails":         {[]time.Duration{time.Hour}, "key-1", time.Hour - renewBefore},
+		"new ones would end first": {[]time.Duration{time.Hour, 15 * time.Minute}, "key-1", time.Hour},
+		"the issuer fails":         {[]time.Duration{time.Hour}, "key-1", time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := New(Options{Endpoint: serveCredentials(t, row.lifetimes), Bucket: "backups", AccessKeyID: "static", SecretAccessKey: "secret", CloudIdentity: row.lifetimes != nil})
@@ -63,6 +63,17 @@ func TestLinkLastsAsLongAsPossible(t *testing.T) {
 				t.Errorf("the link lasts %s, want %s", left, row.lasts)
 			}
 		})
+	}
+}
+
+// The SDK goes on returning expired credentials while their issuer is down.
+func TestExpiredCredentialsSignNoLink(t *testing.T) {
+	s, err := New(Options{Endpoint: serveCredentials(t, []time.Duration{-time.Minute}), Bucket: "backups", CloudIdentity: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if link, err := LinkTo(t.Context(), s, "a", time.Hour); err == nil {
+		t.Errorf("got a link that ends at %s, want an error", link.Expires)
 	}
 }
 
