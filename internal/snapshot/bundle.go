@@ -8,6 +8,8 @@ import (
 	"fmt"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/plaintext"
 )
 
 // bundle is what this package needs of a secrets bundle, as it is written there.
@@ -38,8 +40,8 @@ func readBundle(data []byte) (*bundle, error) {
 	}
 	read := &bundle{}
 	err := yaml.Unmarshal(data, read)
-	if _, ok := errors.AsType[*yaml.TypeError](err); ok {
-		// What a type error quotes may be part of a key.
+	if _, ok := errors.AsType[*yaml.TypeError](err); ok || err != nil && plaintext.MayQuote(err) {
+		// What the error quotes may be part of a key.
 		return nil, fmt.Errorf("%w: the bundle is not in the format of talosctl gen secrets", ErrBundle)
 	}
 	if err != nil {

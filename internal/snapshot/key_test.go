@@ -51,6 +51,7 @@ func TestEachFieldMakesAnotherKey(t *testing.T) {
 func TestBadBundles(t *testing.T) {
 	for _, tt := range []struct{ name, data, want string }{
 		{"nothing", " \n", "the bundle is empty"},
+		{"an alias", "cluster: {secret: *SECRET}", "the bundle is not in the format of talosctl gen secrets"},
 		{"no YAML", "cluster: [\n", "the bundle is not valid YAML: yaml: line 1: did not find expected node content"},
 		{"a text", "c2VjcmV0", "the bundle is not in the format of talosctl gen secrets"},
 		{"no cluster ID", strings.Replace(bundleText, "id: aWQ=,", "", 1), "cluster.id is missing"},

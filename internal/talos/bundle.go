@@ -10,6 +10,8 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/base/plaintext"
 )
 
 // Bundle is a cluster's Talos secrets: what makes its client certificates. It is
@@ -54,9 +56,9 @@ func rootsOf(crt []byte) *x509.CertPool {
 	return pool
 }
 
-// unreadable leaves out what a type error quotes: it may be part of a key.
+// unreadable leaves out what an error quotes: it may be part of a key.
 func unreadable(err error) error {
-	if _, ok := errors.AsType[*yaml.TypeError](err); ok {
+	if _, ok := errors.AsType[*yaml.TypeError](err); ok || plaintext.MayQuote(err) {
 		return fmt.Errorf("%w: the structure does not match the output of talosctl gen secrets", ErrBundle)
 	}
 	return fmt.Errorf("%w: invalid YAML: %w", ErrBundle, err)

@@ -60,6 +60,7 @@ func TestBadBundles(t *testing.T) {
 	}{
 		{"nothing", nil, "the bundle is empty"},
 		{"white space", []byte(" \n"), "the bundle is empty"},
+		{"an alias", []byte("cluster: {secret: *SECRET}"), "the structure does not match the output of talosctl gen secrets"},
 		{"no YAML", []byte("certs: [\n"), "invalid YAML: yaml: line 1: did not find expected node content"},
 		{"a text", []byte("c2VjcmV0"), "the structure does not match the output of talosctl gen secrets"},
 		{"another structure", edited(t, "c2VjcmV0", "certs", "os"), "the structure does not match the output of talosctl gen secrets"},

@@ -19,3 +19,9 @@ func Decode(data []byte) string {
 func IsPlain(text string) bool {
 	return !strings.HasPrefix(text, "\ufeff") && !strings.Contains(text, "\x00")
 }
+
+// MayQuote reports whether a YAML parser's error may repeat a value, which must not be shown if the file is a secret.
+// A syntax error begins with its line, and has a fixed text.
+func MayQuote(err error) bool {
+	return !strings.HasPrefix(err.Error(), "yaml: line ") && strings.ContainsAny(err.Error(), "'`\"")
+}
