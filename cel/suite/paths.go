@@ -70,6 +70,7 @@ func find(fsys fs.FS, p string, found map[string]*Target) error {
 }
 
 // addDirectory adds a whole folder, or the cases in one of the subdirectories that a folder lists.
+// It also adds the case files that the subdirectory's rules should have, so that a missing one is reported.
 func addDirectory(fsys fs.FS, dir string, found map[string]*Target) error {
 	if yamlfile.FolderOf(fsys, dir) == dir {
 		found[dir] = &Target{Dir: dir}
@@ -77,7 +78,10 @@ func addDirectory(fsys fs.FS, dir string, found map[string]*Target) error {
 	}
 	files, err := yamlfile.List(fsys, dir)
 	for _, file := range files[yamlfile.Cases] {
-		err = errors.Join(err, addFile(fsys, file, found))
+		addCases(fsys, file, found)
+	}
+	for _, file := range slices.Concat(files[yamlfile.Rule], files[yamlfile.Manifest]) {
+		addCases(fsys, caseFileOf(fsys, file), found)
 	}
 	return err
 }
@@ -100,14 +104,21 @@ func addFile(fsys fs.FS, p string, found map[string]*Target) error {
 	if _, err := fs.Stat(fsys, p); err != nil {
 		return fmt.Errorf("find the rule's test cases: %w", err)
 	}
-	dir := yamlfile.FolderOf(fsys, path.Dir(p))
+	addCases(fsys, p, found)
+	return nil
+}
+
+func addCases(fsys fs.FS, file string, found map[string]*Target) {
+	dir := path.Dir(file)
+	if listed, ok := yamlfile.Listed(fsys, dir); ok {
+		dir, file = path.Dir(listed), path.Join(listed, path.Base(file))
+	}
 	switch t, ok := found[dir]; {
 	case !ok:
-		found[dir] = &Target{Dir: dir, Files: []string{p}}
+		found[dir] = &Target{Dir: dir, Files: []string{file}}
 	case t.Files != nil: // nil already means the whole folder
-		t.Files = append(t.Files, p)
+		t.Files = append(t.Files, file)
 	}
-	return nil
 }
 
 func findBelow(fsys fs.FS, root, pattern string, found map[string]*Target) error {

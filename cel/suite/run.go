@@ -191,7 +191,7 @@ func (r *runner) measureShared(ctx context.Context) error {
 }
 
 // filesOf gives the rule's case files that were asked for. A rule that has none
-// at all is a problem wherever the whole folder was asked for.
+// at all is a problem wherever its directory was asked for.
 func (r *runner) filesOf(rule *cel.Rule) []*casefile.File {
 	var files []*casefile.File
 	has := false
@@ -206,7 +206,7 @@ func (r *runner) filesOf(rule *cel.Rule) []*casefile.File {
 	unreadable := slices.ContainsFunc(r.folder.Problems, func(p results.Problem) bool {
 		return p.At.File == caseFileOf(r.FS, rule.File)
 	})
-	if !has && !unreadable && r.target.Files == nil {
+	if !has && !unreadable && r.selected(caseFileOf(r.FS, rule.File)) {
 		r.Report.Problems = append(r.Report.Problems, results.Problem{
 			Kind: results.KindNoCase, Rule: rule.ID, At: manifestfile.Position{File: rule.File, Line: 1, Column: 1},
 			Message: fmt.Sprintf("rule %s has no test case; add %s", rule.ID, caseFileOf(r.FS, rule.File)),

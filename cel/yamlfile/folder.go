@@ -2,6 +2,7 @@ package yamlfile
 
 import (
 	"io/fs"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -122,10 +123,21 @@ func Dirs(fsys fs.FS, dir string) []string {
 
 // FolderOf returns the folder that a directory's files belong to: the parent if its settings list the directory, or else dir itself.
 func FolderOf(fsys fs.FS, dir string) string {
-	if clean := path.Clean(dir); slices.Contains(Dirs(fsys, path.Dir(clean))[1:], clean) {
-		return path.Dir(clean)
+	if listed, ok := Listed(fsys, dir); ok {
+		return path.Dir(listed)
 	}
 	return dir
+}
+
+// Listed returns the entry for a directory in its parent's Dirs. For the working directory, that is ../NAME.
+func Listed(fsys fs.FS, dir string) (listed string, ok bool) {
+	self, _ := fs.Stat(fsys, dir) // Reading the directory reports why it is missing.
+	for _, listed := range Dirs(fsys, path.Join(dir, ".."))[1:] {
+		if info, _ := fs.Stat(fsys, listed); listed == path.Clean(dir) || os.SameFile(self, info) {
+			return listed, true
+		}
+	}
+	return "", false
 }
 
 // List returns the files of a folder by their roles, sorted within each of its Dirs.

@@ -239,6 +239,28 @@ func TestMessagesNameTheCause(t *testing.T) {
 			"queue.yaml:8:3: no CRD defines the resource: queues.example.com"},
 		{"a wrong group", limitWith("[apps]", "['']"), checkWeb, 0, `"deployments" matches nothing in these API groups and versions; ` +
 			"it is served in apps/v1"},
-		{"an indented fence", input("The manifest:\n\n  ```yaml\n  kind: Pod\n  ```\n"), checkIn, 1, "in.yaml:3:3: the line is a Markdown"},
+		{"an indented fence", input("The manifest:\n\n  ```yaml\n  kind: Pod\n  ```\n"), checkIn, 1, "in.yaml:3:3: found character that cannot start"},
+	})
+}
+
+func TestListedSubdirectories(t *testing.T) {
+	const rule = "{id: ID, doc: d, resource: etcds, expression: self.spec.replicas < 5, message: Too many. (ID), " +
+		"reason: FieldValueForbidden, fieldPath: .spec.replicas, layers: [webhook], binds: everyone}\n"
+	files := policyFiles{
+		"p/policy.yaml":     "folders: [a, b]\n",
+		"p/a/one.yaml":      strings.ReplaceAll(rule, "ID", "one"),
+		"p/a/one_test.yaml": "rule: one\ncases:\n- {name: five, new: {spec: {replicas: 5}}, expect: deny, message: Too many. (one)}\n",
+		"p/b/two.yaml":      strings.ReplaceAll(strings.ReplaceAll(rule, "ID", "two"), "< 5", "> 0"),
+	}
+	runPolicyCommands(t, []policyRun{
+		{"only its own rules need cases", files, "test p/a", 0, "1 passed"},
+		{"a rule without cases", files, "test p/a p/b", 1, "rule two has no test case"},
+		{"generate", files, "generate --vap-out out p/a", 2, "p/a is a part of the folder p"},
+	})
+	t.Run("from inside", func(t *testing.T) {
+		t.Chdir("../../cel/rules/scaling")
+		if got := quorate("policy", "test", "replicas-even.yaml"); got.code != 0 {
+			t.Errorf("exit code %d:\n%s%s", got.code, got.stdout, got.stderr)
+		}
 	})
 }

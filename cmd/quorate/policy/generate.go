@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/cel/generate"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cel/suite/standin"
+	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/base/format"
 )
@@ -68,6 +69,10 @@ generated for AdmissionRules, or for rules whose only layer is the webhook.`,
 }
 
 func runGenerate(progress io.Writer, dir string, o generateOptions) error {
+	// Without the folder's settings, a policy could match more than it was tested with.
+	if folder := yamlfile.FolderOf(suite.HostFS{}, dir); folder != dir {
+		return cli.UsageError(fmt.Errorf("%s is a part of the folder %s; name that folder instead", dir, folder))
+	}
 	tellPassedOver(progress, dir)
 	catalogue, err := LoadRules(dir)
 	if err != nil {
