@@ -56,7 +56,7 @@ field keyBase64 or valueBase64. The exit code is 1 if KEY does not exist.
 				return o.read(cmd, s, args, func(ctx context.Context, f *opened) error { return o.listRecords(ctx, cmd, f, q) })
 			}
 			args, q.Key = s.cutKey(args)
-			if q.Key == "" {
+			if q.Key == "" && len(args) < 2 { // read explains a surplus argument.
 				return cli.UsageError(errors.New("name a key, or select several with --prefix"))
 			}
 			return o.read(cmd, s, args, func(ctx context.Context, f *opened) error { return o.printValue(ctx, cmd.OutOrStdout(), f, q) })
@@ -68,10 +68,14 @@ field keyBase64 or valueBase64. The exit code is 1 if KEY does not exist.
 	return cmd
 }
 
-// cutKey takes a key off the end of the arguments, unless the last one is BACKUP.
+// cutKey takes a key off the end of the arguments, unless the last one is BACKUP. It leaves a snapshot's name there too, to be refused,
+// because the search for such a key in another snapshot would look like a result.
 func (s *source) cutKey(args []string) (rest []string, key string) {
 	last := len(args) - 1
 	if last < 0 || last == 0 && s.file == "" {
+		return args, ""
+	}
+	if _, isSnapshot := snapshot.ParseName(args[last]); isSnapshot {
 		return args, ""
 	}
 	return args[:last], args[last]

@@ -22,7 +22,7 @@ func TestSnapshotFlags(t *testing.T) {
 	} {
 		w.says(0, expand(line), expand(want))
 	}
-	for _, command := range []string{"keys", "get --prefix /", "usage", "export", "diff"} {
+	for _, command := range []string{"keys", "get", "get --prefix /", "history", "usage", "export", "diff"} {
 		w.says(2, expand(command+" hourly OLD"), expand(`unexpected argument "OLD": --snapshot selects a snapshot`))
 	}
 	for _, command := range []string{"save", "verify", "delete"} {
