@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -184,7 +185,10 @@ func unfinishedBlocker(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd
 	}
 	for _, op := range all.Items {
 		if op.Spec.EtcdRef.Name == e.Name && op.Spec.Kind != v1alpha1.OperationRestoreKeys && !op.Ended() && op.DeletionTimestamp.IsZero() {
-			return fmt.Sprintf("EtcdOperation %s is in progress. Wait for it to finish, or delete it.", op.Name), nil
+			// It may wait for something that does not return, and so keep an emergency's recovery from starting.
+			progress := strings.TrimSpace("EtcdOperation " + op.Name + " is in progress. " + conditions.WithPeriod(op.Status.Message))
+			cancel := shell.Command("kubectl", "delete", "etcdoperation", op.Name, "-n", op.Namespace)
+			return progress + " Wait for it to finish, or cancel it: " + cancel, nil
 		}
 	}
 	return "", nil

@@ -112,10 +112,17 @@ func (f *Frame[T]) Reset(stored T) {
 
 // WriteStatus writes the status if it has changed, and then sends the events. It fails with a conflict if the
 // object was modified, because the reconcile's decisions are then out of date.
-func (f *Frame[T]) WriteStatus(ctx context.Context) error {
+func (f *Frame[T]) WriteStatus(ctx context.Context) error { return f.writeStatus(ctx) }
+
+// WriteReport is WriteStatus for a status that records no intent. An outdated CRD may drop its newer fields, even with a strict client.
+func (f *Frame[T]) WriteReport(ctx context.Context) error {
+	return f.writeStatus(ctx, client.FieldValidation(metav1.FieldValidationIgnore))
+}
+
+func (f *Frame[T]) writeStatus(ctx context.Context, options ...client.SubResourcePatchOption) error {
 	f.ListProblems()
 	if !equality.Semantic.DeepEqual(status(f.object).Interface(), status(f.Stored).Interface()) {
-		err := PatchStatus(ctx, f.options.Client, f.Stored, func(o T) { status(o).Set(status(f.object.DeepCopy())) })
+		err := PatchStatus(ctx, f.options.Client, f.Stored, func(o T) { status(o).Set(status(f.object.DeepCopy())) }, options...)
 		if err != nil {
 			return fmt.Errorf("write the status: %w", err)
 		}
@@ -127,10 +134,10 @@ func (f *Frame[T]) WriteStatus(ctx context.Context) error {
 
 // PatchStatus changes the status of any object, unless the object was modified after it was read. It updates the
 // object in place, and leaves it unchanged after an error.
-func PatchStatus[T Object[T]](ctx context.Context, c client.Client, object T, change func(T)) error {
+func PatchStatus[T Object[T]](ctx context.Context, c client.Client, object T, change func(T), options ...client.SubResourcePatchOption) error {
 	changed := object.DeepCopy()
 	change(changed)
-	if err := c.Status().Patch(ctx, changed, Unchanged(object)); err != nil {
+	if err := c.Status().Patch(ctx, changed, Unchanged(object), options...); err != nil {
 		return err
 	}
 	changed.DeepCopyInto(object)

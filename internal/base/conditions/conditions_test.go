@@ -8,6 +8,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 func TestTexts(t *testing.T) {
@@ -40,5 +42,13 @@ func TestSet(t *testing.T) {
 		if got.Reason != c.reason || got.Message != Cut(c.message, MaxMessage) || !got.LastTransitionTime.Equal(&since) {
 			t.Errorf("step %d: %s since %s", i, got.Reason, got.LastTransitionTime)
 		}
+	}
+}
+
+// A longer message would make the API server refuse the whole status.
+func TestMessageWithLongStepsFitsACondition(t *testing.T) {
+	p := WithMessage(v1alpha1.Problem{Cause: "It is down.", Steps: Do(strings.Repeat("Wait. ", MaxMessage))})
+	if len(p.Message) > MaxMessage {
+		t.Errorf("the message has %d bytes, want at most %d", len(p.Message), MaxMessage)
 	}
 }

@@ -57,7 +57,7 @@ func WithMessage(p v1alpha1.Problem) v1alpha1.Problem {
 			*text = WithPeriod(Cut(*text, max(0, len(*text)-excess-1)))
 		}
 	}
-	p.Message = Describe(p)
+	p.Message = Cut(Describe(p), MaxMessage) // The steps alone can be too long, and the whole status would then be refused.
 	return p
 }
 

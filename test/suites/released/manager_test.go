@@ -89,7 +89,7 @@ func (i installation) load(t *testing.T, c capture, server *s3.Server) {
 	var endpoints []string
 	for _, b := range objectsOf[*v1alpha1.EtcdBackup](t, c) {
 		noError(t, os.Rename(filepath.Join(c.dir, "store"), filepath.Join(server.Buckets, s3.Bucket, b.Spec.ObjectStore.Prefix)))
-		endpoints = append(endpoints, `"`+string(b.Spec.ObjectStore.Endpoint)+`"`, `"`+server.Endpoint+`"`)
+		endpoints = append(endpoints, `"`+b.Spec.ObjectStore.Endpoint+`"`, `"`+server.Endpoint+`"`)
 	}
 	var puts []clientv3.Op
 	for key, value := range c.objects {
@@ -252,6 +252,7 @@ func TestOutdatedCRDHoldsAnEtcd(t *testing.T) {
 	outdated := crd.DeepCopy()
 	world.StripRules(outdated)
 	delete(outdated.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties, "peerTLS")
+	delete(outdated.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties, "problems")
 	noError(t, i.InstallCRDs(t.Context(), outdated))
 	noError(t, i.StopManagers(t.Context()))
 	noError(t, i.StartManagers(t.Context()))
@@ -274,6 +275,16 @@ func TestOutdatedCRDHoldsAnEtcd(t *testing.T) {
 	if err := getSet(t.Context()); !apierrors.IsNotFound(err) {
 		t.Errorf("got %v, want no StatefulSet", err)
 	}
+	await(t, "the status to report the failure", func(ctx context.Context) error {
+		var e v1alpha1.Etcd
+		if err := i.kube.Get(ctx, client.ObjectKey{Namespace: "default", Name: "new"}, &e); err != nil {
+			return err
+		}
+		if len(e.Status.LastErrors) == 0 || e.Status.LastErrors[0].Code != v1alpha1.ErrReconcile {
+			return fmt.Errorf("its errors are %v", e.Status.LastErrors)
+		}
+		return nil
+	})
 	noError(t, i.InstallCRDs(t.Context(), crd))
 	await(t, "the StatefulSet", getSet)
 }

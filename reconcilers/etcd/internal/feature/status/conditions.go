@@ -39,7 +39,8 @@ func (r *Reconciler) setQuorate() {
 	if lost := diagnose.LostVolumes(r.State); lost.Cause != "" && c.Status != metav1.ConditionTrue {
 		p.ID, p.Cause, p.Detail = lost.ID, lost.Cause, diagnose.Sentences(p.Cause, p.Detail)
 	}
-	if p = conditions.WithMessage(remedy.AddTo(p)); c.Reason == v1alpha1.ReasonNoQuorum && isStarting(r.State, p) {
+	if p = conditions.WithMessage(remedy.AddTo(p)); c.Reason == v1alpha1.ReasonNoQuorum &&
+		(isStarting(r.State, p) || diagnose.IsDecommissioned(r.State)) {
 		p.Severity = v1alpha1.SeverityInfo
 	}
 	p.ID = cmp.Or(p.ID, c.Reason)
@@ -115,7 +116,9 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason string, _ v1alph
 		}
 		return v1alpha1.ReasonMemberUnhealthy, unhealthy
 	case alarms != "":
-		return v1alpha1.ReasonAlarmRaised, plain(alarms)
+		p := plain(alarms)
+		p.Severity = v1alpha1.SeverityCritical // etcd accepts no writes.
+		return v1alpha1.ReasonAlarmRaised, p
 	case len(leftover) > 0:
 		p := plain(fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.",
 			diagnose.Count(len(leftover), "member"), n, leftover[0].Label()))

@@ -32,5 +32,5 @@ func (r *Reconciler) ReportFailure(ctx context.Context, failure v1alpha1.Problem
 	out.Activity = state.Activity{}
 	r.setLastOperation()
 	out.Metrics.ObserveStatus(r.State.Etcd)
-	return out.WriteStatus(ctx)
+	return out.WriteReport(ctx) // The failure may be that the CRD is outdated.
 }
