@@ -6,9 +6,20 @@
 #
 # A package with long tests needs no entry for its own files: they select its suite, and the slices of the tests that they declare.
 
-- paths: [api/, cel/, webhooks/, certs/, internal/admission/userrules/]
-  suites: [test/suites/parity]
-  slices: [test-policy, test-parity, test-fuzz, test-newest]
+- paths: [api/, cel/, webhooks/, certs/, internal/admission/]
+  suites: [test/suites/parity, test/suites/admission]
+  slices: [test-policy, test-parity, test-fuzz, test-newest, TestLayersAgree]
+
+# What reads the objects and disks of earlier releases.
+- paths: [api/, reconcilers/etcd/, internal/member/]
+  suites: [test/suites/released]
+
+# What all programs share gets the suites of the main flows.
+- paths: [go.mod, internal/base/, cmd/quorate/cli/]
+  suites: [test/suites/admission, test/suites/etcd, test/suites/snapshots, test/suites/talosrestore]
+
+- paths: [cmd/quorate/doctor/, cmd/quorate/policy/, cmd/quorate/why]
+  suites: [test/suites/admission, test/suites/quickstart]
 
 - paths: [internal/testing/parity/]
   slices: [test-parity]
@@ -22,7 +33,7 @@
           manifests/, release/, docs/operate/install.md]
   slices: [realnodes/TestUpgrade, realnodes/TestHelm, realnodes/TestManual, TestSecuredEtcdIsUpgraded]
 
-- paths: [manifests/, release/, docs/operate/install.md]
+- paths: [manifests/, release/, Dockerfile, docs/operate/install.md]
   suites: [test/suites/realnodes, test/suites/quickstart, release]
   slices: [unfamiliar/]
 
@@ -31,6 +42,12 @@
 
 - paths: [reconcilers/etcd/, internal/etcd/]
   suites: [test/suites/etcd, test/suites/chaos, test/suites/realnodes]
+
+- paths: [internal/etcd/]
+  suites: [test/suites/etcdclient]
+
+- paths: [reconcilers/etcd/internal/act/, reconcilers/etcd/internal/successor/]
+  slices: [TestActionsAgainstObstacles]
 
 # The order of an Etcd's steps, and the steps that scale, upgrade, repair or recover.
 - paths:
@@ -69,7 +86,7 @@
   suites: [test/suites/agent, test/suites/etcd]
   slices: [TestShortOutages, test-disk-sets]
 
-- paths: [guard/rejoin/, internal/member/agent/, cmd/quorate-guard/]
+- paths: [guard/rejoin/, internal/member/agent/, internal/base/disk/, cmd/quorate-guard/, cmd/quorate-guard-reader/]
   suites: [test/suites/agent, test/suites/disks]
 
 - paths: [reconcilers/machine/, reconcilers/cluster/, reconcilers/internal/, internal/drain/]
@@ -87,6 +104,18 @@
   suites: [test/suites/talosmachine, test/suites/talosrestore, test/harness/faketalos]
   slices: [realtalos/]
 
+- paths: [cmd/quorate/restore/, cmd/quorate/operation/]
+  suites: [test/suites/talosrestore, test/suites/talosrecovery, test/suites/etcd]
+
+- paths: [internal/lease/, internal/controlplane/]
+  suites: [test/suites/talosmachine, test/suites/talosrestore]
+
+- paths: [cmd/quorate/backup/]
+  suites: [test/suites/snapshots]
+
+- paths: [internal/backup/]
+  slices: [test-histories]
+
 - paths: [reconcilers/backup/, internal/backup/, internal/snapshot/, internal/store/]
   suites: [test/suites/snapshots, test/suites/hostile, test/suites/etcd]
   slices: [TestNewSeeds, test-race-backup]
@@ -98,7 +127,7 @@
 - paths: [internal/store/]
   slices: [test-minio, test-garage, test-seaweedfs, test-ceph, unfamiliar/]
 
-- paths: [cmd/quorate/internal/console/, internal/operate/]
+- paths: [cmd/quorate/internal/console/, cmd/quorate/status/, internal/operate/]
   suites: [test/suites/console, test/suites/talosrestore]
   slices: [TestStatusNamesTheCause]
 
