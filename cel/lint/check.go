@@ -24,8 +24,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // RuleChecker checks AdmissionRules before they are stored. It is safe for concurrent use.

@@ -16,7 +16,7 @@ import (
 func TestEachRuleIsInAListedFolder(t *testing.T) {
 	var settings struct{ Folders []string }
 	decode(t, "policy.yaml", &settings)
-	known := append(settings.Folders, Components, "samples")
+	known := append([]string{Components, "samples"}, settings.Folders...)
 	err := fs.WalkDir(os.DirFS("."), ".", func(file string, _ fs.DirEntry, err error) error {
 		if path.Ext(file) == ".yaml" && file != "policy.yaml" && file != "shared.yaml" && !slices.Contains(known, path.Dir(file)) {
 			t.Errorf("%s: move the file into one of the folders that policy.yaml lists, or list its folder there", file)

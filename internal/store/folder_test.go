@@ -130,7 +130,8 @@ func TestFolderRemovesAListedVersion(t *testing.T) {
 	for _, size := range []int64{100_000, 100_001} {
 		_, err := s.Put(ctx, "a", io.LimitReader(zeros{}, size))
 		expect(t, "put", err, nil)
-		for info := range s.List(ctx, "") {
+		for info, err := range s.List(ctx, "") {
+			expect(t, "list", err, nil)
 			versions = append(versions, info.Version)
 		}
 	}

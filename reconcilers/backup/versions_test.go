@@ -136,7 +136,7 @@ func TestVersionsOutlastAnOverwrite(t *testing.T) {
 		w.write(24 * time.Hour)
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
 		if got := w.savedProblem(); got.Detail != during || got.Steps[0] != diff || len(w.get().Status.Snapshots) != 4 {
-			t.Errorf("the condition says %q, and the snapshots are %+v", got, w.get().Status.Snapshots)
+			t.Errorf("the condition says %+v, and the snapshots are %+v", got, w.get().Status.Snapshots)
 		}
 		w.etcd.Status.Repair = v1alpha1.RepairStatus{}
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
@@ -168,13 +168,13 @@ func TestGradualOverwriteNamesTheFirstSnapshots(t *testing.T) {
 		w.renewDispute()
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2")
 		if got := w.savedProblem(); !strings.HasPrefix(got.Detail, "Snapshot ") || !strings.HasSuffix(got.Detail, first) || got.Steps[1] != diff {
-			t.Errorf("got %q in the renewed dispute, want the current versions and then %q", got, first)
+			t.Errorf("got %+v in the renewed dispute, want the current versions and then %+v", got, first)
 		}
 		w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: w.etcd.Status.Repair.DisputedSince}
 		w.write(24 * time.Hour)
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2", "cp-1+cp-2")
 		if got := w.savedProblem(); !strings.HasPrefix(got.Detail, first) || got.Steps[0] != diff {
-			t.Errorf("got %q after the overwrite, want it to begin with %q", got, first)
+			t.Errorf("got %+v after the overwrite, want it to begin with %+v", got, first)
 		}
 		w.beginDispute()
 		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2", "cp-1+cp-2", "cp-1", "cp-2")
@@ -203,7 +203,7 @@ func TestSecondOverwriteNamesTheSnapshotsOfTheFirst(t *testing.T) {
 				}
 				w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2", "cp-1", "cp-2")
 				if got := w.savedProblem(); !strings.HasPrefix(got.Detail, first) || len(got.Steps) != 2 || got.Steps[0] != diff {
-					t.Errorf("got %q, want %q and then the second dispute", got, first)
+					t.Errorf("got %+v, want %+v and then the second dispute", got, first)
 				}
 			})
 		})

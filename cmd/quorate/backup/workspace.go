@@ -83,7 +83,7 @@ func (o *options) inWorkspace(cmd *cobra.Command, scratch string, use func(conte
 	case err = <-done:
 	case <-ctx.Done():
 		select {
-		case <-done:
+		case err = <-done:
 		case <-time.After(stopGrace):
 		}
 	}

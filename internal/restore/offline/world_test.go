@@ -269,7 +269,7 @@ func world(t *testing.T) (*Recovery, *nodes) {
 	found, err := snapshot.Authorities(data)
 	must(t, err)
 	dir := t.TempDir()
-	at, err := store.NewFolder(filepath.Join(dir))
+	at, err := store.NewFolder(dir)
 	must(t, err)
 	folder, err := restore.OpenFolder(filepath.Join(t.TempDir(), "job"), filepath.Join(t.TempDir(), "keys"))
 	must(t, err)

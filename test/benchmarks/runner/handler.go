@@ -100,7 +100,8 @@ var errNoWorld = fmt.Errorf("%w: it asked for the live world", errVerdict)
 func (noWorld) Get(context.Context, string, string, string) (map[string]any, bool, error) {
 	return nil, false, errNoWorld
 }
-func (noWorld) List(context.Context, string, string) ([]any, error) { return nil, errNoWorld }
+func (noWorld) List(context.Context, string, string) ([]any, error)           { return nil, errNoWorld }
+func (noWorld) Select(context.Context, string, string, string) ([]any, error) { return nil, errNoWorld }
 func (noWorld) Review(context.Context, authorizationv1.SubjectAccessReviewSpec) (authorizationv1.SubjectAccessReviewStatus, error) {
 	return authorizationv1.SubjectAccessReviewStatus{}, errNoWorld
 }
