@@ -10,7 +10,6 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
@@ -120,7 +119,7 @@ func (c clause) validation(operations []cel.Operation, subresources []string) ad
 		Expression:        c.guarded(operations, subresources),
 		Message:           strings.TrimSpace(c.rule.Message),
 		MessageExpression: c.message,
-		Reason:            ptr.To(c.reason()),
+		Reason:            new(c.reason()),
 	}
 }
 

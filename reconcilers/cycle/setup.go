@@ -8,7 +8,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/client-go/util/workqueue"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
@@ -33,7 +32,7 @@ func (w Workers) Complete(b *builder.Builder, r reconcile.Reconciler, kinds stri
 		MaxConcurrentReconciles: w.All,
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](w.FirstRetry, w.LastRetry),
 		// After a manager loses its lease, a new manager registers the same names in this process.
-		SkipNameValidation: ptr.To(true),
+		SkipNameValidation: new(true),
 	}).Complete(limitPerNamespace(r, w.PerNamespace))
 	if err != nil {
 		return fmt.Errorf("set up the reconciler of %s: %w", kinds, err)

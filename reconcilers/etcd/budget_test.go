@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -47,8 +46,8 @@ func TestRestartsAskEveryBudget(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := newDestroyed(t, func(o *destroyedObjects) {
-				o.etcd.Spec.Replicas, o.etcd.Status.HibernatedReplicas = ptr.To(int32(c.members)), ptr.To(int32(c.members))
-				o.set.Spec.Replicas = ptr.To(int32(c.members))
+				o.etcd.Spec.Replicas, o.etcd.Status.HibernatedReplicas = new(int32(c.members)), new(int32(c.members))
+				o.set.Spec.Replicas = new(int32(c.members))
 				o.pods, o.claims, o.members = o.pods[:c.members], o.claims[:c.members], o.members[:c.members]
 			})
 			d.cycles(1) // it makes the own budget

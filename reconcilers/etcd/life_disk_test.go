@@ -16,7 +16,7 @@ import (
 
 func settledLife(t *testing.T, replicas int32) *life {
 	t.Helper()
-	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: &replicas, Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))}})
+	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: &replicas, Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))}})
 	if broken := l.settle(); broken != "" {
 		t.Fatal(broken)
 	}

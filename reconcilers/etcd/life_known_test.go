@@ -66,7 +66,7 @@ func TestKnownLives(t *testing.T) {
 		{"other volumes, while the only own pod in a source's cluster is away", []moment{{0, []edits.Edit{edits.Replicas(1)}, nil}, {settled, []edits.Edit{edits.Class(edits.DefaultClass)}, gone}}, "", "3.6.16"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))}})
+			l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))}})
 			if c.joins != "" {
 				l.joins(3, c.joins)
 			}

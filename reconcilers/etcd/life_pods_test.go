@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/testing/edits"
@@ -104,7 +103,7 @@ func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 // provision stores a new PVC, and binds it if its StorageClass exists.
 func (l *life) provision(claim *corev1.PersistentVolumeClaim) {
 	if claim.Spec.StorageClassName == nil {
-		claim.Spec.StorageClassName = ptr.To(classes[0])
+		claim.Spec.StorageClassName = new(classes[0])
 	}
 	claim.Status.Phase = corev1.ClaimPending
 	if slices.Contains(classes, *claim.Spec.StorageClassName) {

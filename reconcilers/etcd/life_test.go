@@ -306,7 +306,7 @@ func (l *life) settle() string {
 // live plays one life: a first spec, some passes, and twice an edit at whichever moment.
 // At the end a person does what status says, and all comes to be as asked.
 func live(t *testing.T, g *admission, seed uint64, hasPolicies bool) (*life, string) {
-	l := newLife(t, seed, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))}})
+	l := newLife(t, seed, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))}})
 	if hasPolicies {
 		l.policyRand = rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // A seed has to repeat the life.
 	}

@@ -31,7 +31,7 @@ func TestLogsHoldARelease(t *testing.T) {
 	const settled = 15
 	g := newGate(t)
 	for _, size := range []int32{1, 3} {
-		l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To(size)})
+		l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: new(size)})
 		l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 			conn, err := l.dial(ctx, o)
 			return unflushableConn{conn}, err

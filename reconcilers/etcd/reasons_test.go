@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -46,9 +47,7 @@ func (w withReport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return w.RoundTripper.RoundTrip(request)
 	}
 	answer := map[string]any{"name": strings.Split(request.URL.Host, ".")[0]}
-	for key, value := range w.fields {
-		answer[key] = value
-	}
+	maps.Copy(answer, w.fields)
 	recorder := httptest.NewRecorder()
 	err := json.NewEncoder(recorder).Encode(answer)
 	return recorder.Result(), err

@@ -7,7 +7,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
@@ -22,7 +21,7 @@ func TestReadyAfterTheLastPodIsReplaced(t *testing.T) {
 	last := f.state.Pods[2]
 	old, unready := *last.DeepCopy(), *last.DeepCopy()
 	old.Labels[appsv1.ControllerRevisionHashLabelKey] = "r1"
-	old.DeletionTimestamp = ptr.To(metav1.NewTime(destroyedAt))
+	old.DeletionTimestamp = new(metav1.NewTime(destroyedAt))
 	unready.Status.Conditions = nil
 	for _, look := range []struct {
 		what string

@@ -49,8 +49,7 @@ func TestCaseFileProblems(t *testing.T) {
 			if err == nil || err.Error() != test.want {
 				t.Fatalf("got\n%v\nwant\n%s", err, test.want)
 			}
-			var source *yamlfile.SourceError
-			if !errors.As(err, &source) {
+			if _, ok := errors.AsType[*yamlfile.SourceError](err); !ok {
 				t.Errorf("%T is no *yamlfile.SourceError", err)
 			}
 		})

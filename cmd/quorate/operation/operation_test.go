@@ -149,7 +149,7 @@ func TestAfterwards(t *testing.T) {
 	}{
 		{worker, "the deletion continues: Node cp-3 is drained, and the TalosMachine is deleted."},
 		{stays, "nothing happens, because the TalosMachine is not being deleted."},
-		{etcd(func(e *v1alpha1.Etcd) { e.DeletionTimestamp = ptr.To(metav1.NewTime(operationNow)) }), "the deletion continues: the Etcd's members leave any shared cluster and its pods are deleted; its PVCs are kept."},
+		{etcd(func(e *v1alpha1.Etcd) { e.DeletionTimestamp = new(metav1.NewTime(operationNow)) }), "the deletion continues: the Etcd's members leave any shared cluster and its pods are deleted; its PVCs are kept."},
 		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](0) }), "the Etcd hibernates, because spec.replicas is 0: its pods are deleted and its PVCs are kept."},
 		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](3) }), "the controller reconciles the Etcd to its spec (3 members), and may remove, replace or restart members."},
 	} {

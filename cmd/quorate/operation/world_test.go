@@ -98,7 +98,7 @@ func rewind() *v1alpha1.TalosOperation {
 	}}
 	op.Status.Phase = v1alpha1.PhaseRunning
 	op.Status.EtcdRestore = &v1alpha1.EtcdRestoreStatus{
-		Step: v1alpha1.StepRecovering, Target: "cp-1", Message: "etcd starts on cp-1.", SnapshotTime: ptr.To(metav1.NewTime(operationNow.Add(-time.Hour))),
+		Step: v1alpha1.StepRecovering, Target: "cp-1", Message: "etcd starts on cp-1.", SnapshotTime: new(metav1.NewTime(operationNow.Add(-time.Hour))),
 	}
 	return op
 }
@@ -111,7 +111,7 @@ func heldOperation() *v1alpha1.TalosOperation {
 
 func heldMachine() *v1alpha1.TalosMachine {
 	m := &v1alpha1.TalosMachine{ObjectMeta: heldMeta("cp-3", 90*24*time.Hour)}
-	m.DeletionTimestamp, m.Finalizers = ptr.To(metav1.NewTime(operationNow)), []string{v1alpha1.FinalizerMachine}
+	m.DeletionTimestamp, m.Finalizers = new(metav1.NewTime(operationNow)), []string{v1alpha1.FinalizerMachine}
 	m.Spec = v1alpha1.TalosMachineSpec{ClusterRef: v1alpha1.LocalRef{Name: "prod"}, Role: v1alpha1.MachineControlPlane}
 	m.Status = v1alpha1.TalosMachineStatus{NodeName: "rack4", EtcdMember: &v1alpha1.MachineEtcdMember{ID: "a3"}}
 	return m

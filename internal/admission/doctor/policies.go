@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/manifests"
@@ -136,7 +135,7 @@ func orStandard[T any](value *T, standard T) *T {
 	if value != nil {
 		return value
 	}
-	return ptr.To(standard)
+	return new(standard)
 }
 
 // checkProtection looks for the policies that refuse to delete the CRDs, and the namespaces of protected Etcds.

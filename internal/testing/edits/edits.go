@@ -55,7 +55,7 @@ func Replicas(n int32) Edit {
 
 // Size asks for other volumes.
 func Size(size string) Edit {
-	return Edit{"storage.size=" + size, func(s *v1alpha1.EtcdSpec) { s.Storage.Size = ptr.To(resource.MustParse(size)) }}
+	return Edit{"storage.size=" + size, func(s *v1alpha1.EtcdSpec) { s.Storage.Size = new(resource.MustParse(size)) }}
 }
 
 // Class asks for volumes of a class; empty unsets it.

@@ -10,7 +10,6 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -174,8 +173,8 @@ func TestCompileRefusesWhatItHasNoValuesFor(t *testing.T) {
 		"pattern": {map[string]schema.Structural{"odd": text("^[0-9]{40}$")}, "no sample fits the schema of odd"},
 		"hint": {map[string]schema.Structural{"spec": {Generic: schema.Generic{Type: "object"},
 			Properties: map[string]schema.Structural{"kind": text("^prod$")}}}, "not all hints fit the schema of spec.kind"},
-		"item":  {map[string]schema.Structural{"list": {Generic: schema.Generic{Type: "array"}, Items: ptr.To(text("^[0-9]{40}$"))}}, "no sample fits the schema of list[*]"},
-		"value": {map[string]schema.Structural{"map": {Generic: schema.Generic{Type: "object"}, AdditionalProperties: &schema.StructuralOrBool{Structural: ptr.To(text("^[0-9]{40}$"))}}}, "no sample fits the schema of map[*]"},
+		"item":  {map[string]schema.Structural{"list": {Generic: schema.Generic{Type: "array"}, Items: new(text("^[0-9]{40}$"))}}, "no sample fits the schema of list[*]"},
+		"value": {map[string]schema.Structural{"map": {Generic: schema.Generic{Type: "object"}, AdditionalProperties: &schema.StructuralOrBool{Structural: new(text("^[0-9]{40}$"))}}}, "no sample fits the schema of map[*]"},
 	} {
 		_, err := compile(&schema.Structural{Generic: schema.Generic{Type: "object"}, Properties: c.properties}, "")
 		if err == nil || err.Error() != c.want {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-var races int64
+var races atomic.Int64
 
 const (
 	racers = 10
@@ -73,7 +73,7 @@ func race(t *testing.T, s store.Store, name string, lost error, write func([]byt
 	var all sync.WaitGroup
 	errs := make([]error, racers)
 	// Content that was there before would have the version of then.
-	once := atomic.AddInt64(&races, 1)
+	once := races.Add(1)
 	start := make(chan struct{})
 	for i := range racers {
 		all.Go(func() {

@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -55,7 +54,7 @@ func plant(ctx context.Context, admin client.Client, i int) error {
 		&v1alpha1.Etcd{
 			ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: fmt.Sprintf("etcd-%d", i)},
 			Spec: v1alpha1.EtcdSpec{
-				Replicas: ptr.To(int32(0)), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))},
+				Replicas: new(int32(0)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))},
 				Etcd: &v1alpha1.EtcdConfig{Version: "3.7.3", Insecure: true},
 			},
 		},

@@ -3,6 +3,7 @@ package fakenode
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -14,9 +15,7 @@ import (
 func (k *Kubelets) register(ctx context.Context) error {
 	name := k.options.Nodes[0]
 	fresh := newNode(name, 0)
-	for key, value := range k.options.Kubelet.Labels {
-		fresh.Labels[key] = value
-	}
+	maps.Copy(fresh.Labels, k.options.Kubelet.Labels)
 	if _, err := k.client.CoreV1().Nodes().Create(ctx, fresh, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("make node %s: %w", name, err)
 	}

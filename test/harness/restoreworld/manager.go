@@ -81,7 +81,7 @@ func (w *World) pod(name, machine string) *corev1.Pod {
 		ObjectMeta: metav1.ObjectMeta{Namespace: System, Name: name, Labels: map[string]string{"app.kubernetes.io/name": "quorate", "app.kubernetes.io/component": "manager"}},
 		Spec: corev1.PodSpec{
 			SecurityContext: &corev1.PodSecurityContext{
-				RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To[int64](65532), SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+				RunAsNonRoot: new(true), RunAsUser: ptr.To[int64](65532), SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 			},
 			NodeName: w.Talos.Node(machine).NodeName(), ServiceAccountName: account, TerminationGracePeriodSeconds: ptr.To[int64](10),
 			Volumes: []corev1.Volume{
@@ -111,7 +111,7 @@ func (w *World) container() corev1.Container {
 		},
 		VolumeMounts: []corev1.VolumeMount{{Name: jobVolume, MountPath: JobFolder}, {Name: "account", MountPath: accountFolder, ReadOnly: true}},
 		SecurityContext: &corev1.SecurityContext{
-			AllowPrivilegeEscalation: ptr.To(false), Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
+			AllowPrivilegeEscalation: new(false), Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 		},
 		ReadinessProbe: &corev1.Probe{
 			ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/readyz", Port: intstr.FromInt32(8081)}},

@@ -154,8 +154,7 @@ func helm(t *testing.T, c *cluster.Cluster, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), filepath.Join(strings.TrimSpace(string(folder)), "helm"), args...)
 	cmd.Env = []string{"KUBECONFIG=" + c.Admin().Kubeconfig, "HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}
 	out, err := cmd.Output()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		t.Fatalf("helm %s: %s", strings.Join(args, " "), exit.Stderr)
 	}
 	must(t, err)

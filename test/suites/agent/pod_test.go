@@ -136,8 +136,7 @@ func (p *pod) guard(ctx context.Context, command string, args ...string) (int, e
 	cmd := exec.CommandContext(ctx, p.set.binary, p.arguments(command, args...)...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(os.Environ(), p.set.env...)
 	err = cmd.Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exit.ExitCode(), nil
 	}
 	return 0, err

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -89,9 +90,7 @@ func (s *set) publish() {
 func (p *pod) configure(c agent.Config, dataDir, name string) error {
 	c.DataDir, c.PeerURLs, c.ClientURLs = dataDir, []string{p.PeerURL}, []string{p.ClientURL}
 	options := map[string]any{"listen-peer-urls": p.PeerURL, "listen-client-urls": p.ClientURL}
-	for option, value := range c.Etcd {
-		options[option] = value
-	}
+	maps.Copy(options, c.Etcd)
 	c.Etcd = options
 	content, err := yaml.Marshal(c)
 	if err != nil {

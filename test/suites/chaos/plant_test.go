@@ -37,7 +37,7 @@ func plant(ctx context.Context, changes ...func(*v1alpha1.EtcdSpec)) error {
 	e := &v1alpha1.Etcd{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
 		Spec: v1alpha1.EtcdSpec{
-			Replicas: ptr.To(int32(home)), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))},
+			Replicas: new(int32(home)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))},
 			Etcd: &v1alpha1.EtcdConfig{Version: version, Insecure: true},
 		},
 	}

@@ -114,8 +114,8 @@ func (p *plant) divert(other *plant) (undivert func()) {
 	slice := &discoveryv1.EndpointSlice{
 		ObjectMeta:  metav1.ObjectMeta{Namespace: p.ns, Name: "astray", Labels: map[string]string{discoveryv1.LabelServiceName: p.name}},
 		AddressType: discoveryv1.AddressTypeIPv4,
-		Endpoints:   []discoveryv1.Endpoint{{Addresses: []string{pods[0].Status.PodIP}, Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(true)}}},
-		Ports:       []discoveryv1.EndpointPort{{Name: ptr.To("client"), Port: ptr.To[int32](2379), Protocol: ptr.To(corev1.ProtocolTCP)}},
+		Endpoints:   []discoveryv1.Endpoint{{Addresses: []string{pods[0].Status.PodIP}, Conditions: discoveryv1.EndpointConditions{Ready: new(true)}}},
+		Ports:       []discoveryv1.EndpointPort{{Name: new("client"), Port: ptr.To[int32](2379), Protocol: ptr.To(corev1.ProtocolTCP)}},
 	}
 	must(p.t, admin.Create(p.t.Context(), slice))
 	resume := p.unready()

@@ -92,7 +92,7 @@ func (l *life) begin() {
 		l.note("joins a member of etcd %s", release)
 	}
 	plain := edits.Edit{Name: "plain", Do: func(s *v1alpha1.EtcdSpec) {
-		s.Replicas, s.Storage.Size = ptr.To([]int32{1, 1, 3, 3, 5}[l.rand.IntN(5)]), ptr.To(resource.MustParse("1Gi"))
+		s.Replicas, s.Storage.Size = new([]int32{1, 1, 3, 3, 5}[l.rand.IntN(5)]), new(resource.MustParse("1Gi"))
 	}}
 	edits.Apply(&e.Spec, []edits.Edit{plain})
 	e.Spec.Etcd = cmp.Or(e.Spec.Etcd, &v1alpha1.EtcdConfig{})
@@ -174,7 +174,7 @@ func (l *life) correct(s *v1alpha1.EtcdSpec) []string {
 	status := l.get().Status
 	edits.Correct(s, guard.ReleaseOf(string(status.ClusterVersion)).Minor)
 	if *s.Replicas == 0 {
-		s.Replicas = ptr.To(ptr.Deref(status.HibernatedReplicas, 1))
+		s.Replicas = new(ptr.Deref(status.HibernatedReplicas, 1))
 	}
 	return []string{"a person corrects spec"}
 }

@@ -75,7 +75,7 @@ func (p *plant) create(replicas int, change ...func(*v1alpha1.Etcd)) {
 	e := &v1alpha1.Etcd{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: p.name},
 		Spec: v1alpha1.EtcdSpec{
-			Replicas: ptr.To(int32(replicas)), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))},
+			Replicas: new(int32(replicas)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))},
 			Etcd: &v1alpha1.EtcdConfig{Version: version},
 		},
 	}

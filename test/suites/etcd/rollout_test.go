@@ -13,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -106,7 +105,7 @@ func TestTemplateIsRolledOnTheOnlyMember(t *testing.T) {
 	p.put("one")
 	_, order := p.watchPods(0)
 	other := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: "other"}}
-	other.Spec.Selector, other.Spec.MinAvailable = &metav1.LabelSelector{}, ptr.To(intstr.FromInt32(1))
+	other.Spec.Selector, other.Spec.MinAvailable = &metav1.LabelSelector{}, new(intstr.FromInt32(1))
 	must(t, admin.Create(t.Context(), other))
 	p.annotate()
 	p.until("the other budget to be named", func(e *v1alpha1.Etcd) error {

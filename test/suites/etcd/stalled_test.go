@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/cluster"
@@ -53,7 +52,7 @@ func (p *plant) unschedulable(ordinal int) (housed func()) {
 //
 func TestUnschedulableScaleOutIsGivenUp(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 3, func(e *v1alpha1.Etcd) { e.Spec.ProgressDeadlineSeconds = ptr.To(int32(30)) })
+	p := newPlant(t, 3, func(e *v1alpha1.Etcd) { e.Spec.ProgressDeadlineSeconds = new(int32(30)) })
 	p.put("three")
 	p.unschedulable(3)
 	p.unschedulable(4)

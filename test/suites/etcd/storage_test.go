@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -22,7 +21,7 @@ func (p *plant) change(spec string) {
 // made anew. New volumes are as spec asks; an old one that cannot grow is named, and replaced on request.
 func TestOtherVolumes(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 1, func(e *v1alpha1.Etcd) { e.Spec.Storage.Class = ptr.To("standard") })
+	p := newPlant(t, 1, func(e *v1alpha1.Etcd) { e.Spec.Storage.Class = new("standard") })
 	p.put("one")
 	p.change(`{"replicas":3,"storage":{"size":"2Gi"}}`)
 	p.settled(3)

@@ -66,7 +66,7 @@ func (f *fleet) mirror(name, nodeName string) {
 	f.t.Helper()
 	f.bare(name, nodeName, func(p *corev1.Pod) {
 		p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "0123456789abcdef"}
-		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: nodeName, UID: f.node(nodeName).UID, Controller: ptr.To(true)}}
+		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: nodeName, UID: f.node(nodeName).UID, Controller: new(true)}}
 	})
 }
 
@@ -136,7 +136,7 @@ func (f *fleet) budget(app string) {
 	b := &policyv1.PodDisruptionBudget{
 		ObjectMeta: f.meta(app),
 		Spec: policyv1.PodDisruptionBudgetSpec{
-			MinAvailable: ptr.To(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": app}},
+			MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": app}},
 		},
 	}
 	must(f.t, admin.Create(f.t.Context(), b))
@@ -189,7 +189,7 @@ func (f *fleet) attached(nodeName string) {
 	a := &storagev1.VolumeAttachment{
 		ObjectMeta: metav1.ObjectMeta{Name: f.ns},
 		Spec: storagev1.VolumeAttachmentSpec{
-			Attacher: "driver.example.com", NodeName: nodeName, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: ptr.To("data")},
+			Attacher: "driver.example.com", NodeName: nodeName, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: new("data")},
 		},
 	}
 	must(f.t, admin.Create(f.t.Context(), a))

@@ -14,7 +14,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -90,7 +89,7 @@ func TestOtherClusterStaysReported(t *testing.T) {
 
 func holdList(t *testing.T, status v1alpha1.EtcdStatus, service, name way, want uint64, within time.Duration, wrong []error) {
 	t.Helper()
-	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: ptr.To(int32(1))}, Status: status}
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: new(int32(1))}, Status: status}
 	c := &Client{State: observed(e), Dial: func(_ context.Context, o etcdclient.Options) (Conn, error) {
 		if strings.HasPrefix(o.Endpoints[0], "http://main.ns.svc") {
 			return service, nil
@@ -133,7 +132,7 @@ func TestWhatMembersSayIsNoSilentDNS(t *testing.T) {
 // While TLS is switched on or off, each member is asked as its pod was made to speak, and by
 // the certificate that it was made with.
 func TestMembersAreAskedAsTheyWereMade(t *testing.T) {
-	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: ptr.To(int32(2))}}
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: new(int32(2))}}
 	s := observed(e)
 	c := &Client{State: s, Live: fake.NewClientBuilder().Build()}
 	secure := &v1alpha1.EtcdConfig{ClientTLS: &v1alpha1.ClientTLS{ServerSecretRef: v1alpha1.LocalRef{Name: "server"}, ClientSecretRef: v1alpha1.LocalRef{Name: "client"}}}

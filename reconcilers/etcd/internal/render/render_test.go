@@ -71,7 +71,7 @@ func TestSecretsInPods(t *testing.T) {
 // on its limits; an API server takes no request above a limit.
 func TestAgentResources(t *testing.T) {
 	amount := func(cpu, memory string) *v1alpha1.ComputeResources {
-		return &v1alpha1.ComputeResources{CPU: ptr.To(resource.MustParse(cpu)), Memory: ptr.To(resource.MustParse(memory))}
+		return &v1alpha1.ComputeResources{CPU: new(resource.MustParse(cpu)), Memory: new(resource.MustParse(memory))}
 	}
 	for _, c := range []struct {
 		name  string
@@ -82,7 +82,7 @@ func TestAgentResources(t *testing.T) {
 		{"both", &v1alpha1.PodResources{Requests: amount("1", "1Gi"), Limits: amount("2", "2Gi")}, "1 1Gi to 2 2Gi"},
 		{"more is requested than the usual limits", &v1alpha1.PodResources{Requests: amount("1", "1Gi")}, "1 1Gi to 1 1Gi"},
 		{"less is allowed than is usually requested", &v1alpha1.PodResources{Limits: amount("5m", "16Mi")}, "5m 16Mi to 5m 16Mi"},
-		{"memory alone", &v1alpha1.PodResources{Limits: &v1alpha1.ComputeResources{Memory: ptr.To(resource.MustParse("1Gi"))}}, "10m 32Mi to 500m 1Gi"},
+		{"memory alone", &v1alpha1.PodResources{Limits: &v1alpha1.ComputeResources{Memory: new(resource.MustParse("1Gi"))}}, "10m 32Mi to 500m 1Gi"},
 	} {
 		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Pod: &v1alpha1.PodSettings{AgentResources: c.given}}}
 		spec := templateOf(e)
