@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
+	"github.com/google/cel-go/common/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -76,12 +77,27 @@ func updateClauses(r *cel.Rule) (clauses []string, _ error) {
 			return nil, err
 		}
 		for _, e := range ast.MatchDescendants(ast.NavigateAST(parsed), ast.KindMatcher(ast.IdentKind)) {
-			if strings.TrimPrefix(e.AsIdent(), ".") == expr.Self {
+			if strings.TrimPrefix(e.AsIdent(), ".") == expr.Self && !isOnlyForCreation(e) {
 				clauses = append(clauses, differs(selected(e)))
 			}
 		}
 	}
 	return clauses, nil
+}
+
+// isOnlyForCreation reports whether an expression is a part of one that oldSelf == null && precedes, and so decides no update.
+func isOnlyForCreation(e ast.NavigableExpr) bool {
+	parent, ok := e.Parent()
+	if !ok {
+		return false
+	}
+	if and := parent.AsCall(); and.FunctionName() == operators.LogicalAnd {
+		if first := and.Args()[0].AsCall(); first.FunctionName() == operators.Equals &&
+			first.Args()[0].AsIdent() == expr.OldSelf && first.Args()[1].AsLiteral() == types.NullValue {
+			return true
+		}
+	}
+	return isOnlyForCreation(parent)
 }
 
 // selected returns the fields and constant keys that follow an expression.

@@ -15,6 +15,8 @@ func TestWebhookCondition(t *testing.T) {
 		"self.metadata.labels[oldSelf.spec.key] == 'a'": `object[?"metadata"][?"labels"] != oldObject[?"metadata"][?"labels"]`,
 		"self.metadata.labels.all(l, l in oldSelf.x)":   `object[?"metadata"][?"labels"] != oldObject[?"metadata"][?"labels"]`,
 		"[self].all(o, o.metadata.labels == oldSelf.x)": "object != oldObject",
+		"oldSelf == null && self.a || self.b":           `object[?"b"] != oldObject[?"b"]`,
+		"oldSelf != null && self.a":                     `object[?"a"] != oldObject[?"a"]`,
 		"self.spec.size > 0":                            `request.resource.resource == "widgets"`,
 	} {
 		got, err := generate.WebhookCondition(&cel.Catalogue{Rules: []*cel.Rule{

@@ -42,10 +42,7 @@ webhooks:
     expression: |-
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
-      || request.resource.resource == "talosetcdbackups"
-      || request.resource.resource == "etcdbackups"
       || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
-      || object[?"metadata"][?"labels"][?"velero.io/restore-name"] != oldObject[?"metadata"][?"labels"][?"velero.io/restore-name"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]
@@ -146,10 +143,7 @@ webhooks:
       request.operation == "DELETE" || !(
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
-      || request.resource.resource == "talosetcdbackups"
-      || request.resource.resource == "etcdbackups"
       || object[?"spec"] != oldObject[?"spec"] && [object, oldObject].exists(o, o.?spec.orValue({}).exists(f, f != "deletionProtection" && object.?spec[?f] != oldObject.?spec[?f]))
-      || object[?"metadata"][?"labels"][?"velero.io/restore-name"] != oldObject[?"metadata"][?"labels"][?"velero.io/restore-name"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]

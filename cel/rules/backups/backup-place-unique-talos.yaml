@@ -14,9 +14,11 @@ variables:
     live.backups.filter(b, b.spec.clusterRef == self.spec.clusterRef
       && [b.spec.objectStore.?endpoint.orValue(''), b.spec.objectStore.bucket, b.spec.objectStore.?prefix.orValue('')] == variables.place)
 # A pair from before this rule can still be edited, so the stored backup's place passes.
+# An update that leaves the spec alone does not need the webhook.
 expression: |
-  variables.others == []
-  || live.backups.exists(b, b.metadata.name == self.metadata.name
+  oldSelf != null && self.spec == oldSelf.spec
+  || variables.others == []
+  || live.backups.exists(b, b.metadata.name == request.name
     && [b.spec.objectStore.?endpoint.orValue(''), b.spec.objectStore.bucket, b.spec.objectStore.?prefix.orValue('')] == variables.place)
 message: >-
   A second backup of this TalosCluster in the same place is refused. Give this backup its own spec.objectStore.prefix. To keep daily or weekly snapshots, set spec.keep in one backup instead. (backup-place-unique-talos)

@@ -48,3 +48,21 @@ cases:
     - {metadata: {name: weekly}, spec: {clusterRef: {name: orders}, objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: weekly}}}
     - {metadata: {name: hourly}, spec: {clusterRef: {name: orders}, objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: orders}}}
   expect: deny
+- name: only a label
+  old: &stored
+    metadata: {name: weekly}
+    spec:
+      clusterRef: {name: orders}
+      schedule: '@weekly'
+      objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: orders}
+  new: {metadata: {labels: {team: shop}}}
+  live: &taken
+    backups:
+    - metadata: {name: hourly}
+      spec: {clusterRef: {name: orders}, objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: orders}}
+  expect: allow
+- name: an update of the spec
+  old: *stored
+  new: {spec: {schedule: '@daily'}}
+  live: *taken
+  expect: deny

@@ -49,3 +49,22 @@ cases:
     - {metadata: {name: weekly}, spec: {etcdRef: {name: orders}, objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: weekly}}}
     - {metadata: {name: hourly}, spec: {etcdRef: {name: orders}, objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: orders}}}
   expect: deny
+- name: only a label
+  old: &stored
+    metadata: {name: weekly}
+    spec:
+      etcdRef: {name: orders}
+      schedule: '@weekly'
+      objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: orders}
+      identityRef: {name: key}
+  new: {metadata: {labels: {team: shop}}}
+  live: &taken
+    backups:
+    - metadata: {name: hourly}
+      spec: {etcdRef: {name: orders}, objectStore: {endpoint: 'https://s3.example.com', bucket: backups, prefix: orders}}
+  expect: allow
+- name: an update of the spec
+  old: *stored
+  new: {spec: {schedule: '@daily'}}
+  live: *taken
+  expect: deny
