@@ -102,6 +102,7 @@ func TestCopyDoesNotOutvoteTheGoodMember(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := start(t)
+			l.declareOpen()
 			everybody, good := l.unchanged(0, 1, 2), l.unchanged(1)
 			l.passFor(3 * checkInterval)
 			everybody()

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -20,12 +21,14 @@ func (idleEtcd) Compact(context.Context) (int64, error)                       { 
 func (idleEtcd) RefreshSize(context.Context) error                            { return nil }
 func (idleEtcd) Defragment(context.Context) error                             { return nil }
 func (idleEtcd) Disarm(context.Context, uint64, etcdserverpb.AlarmType) error { return nil }
-func (idleEtcd) Downgrade(context.Context, string) error                      { return nil }
 func (idleEtcd) EndDowngrade(context.Context) error                           { return nil }
 func (idleEtcd) PadLog(context.Context, int) error                            { return nil }
 func (idleEtcd) Freeze(context.Context) error                                 { return nil }
 func (idleEtcd) Thaw(context.Context) error                                   { return nil }
 func (idleEtcd) SetPeerURLs(context.Context, uint64, []string) error          { return nil }
+
+// Downgrade fails, because a life cannot lower its cluster version.
+func (idleEtcd) Downgrade(context.Context, string) error { return errors.ErrUnsupported }
 
 func (idleEtcd) AuthStatus(context.Context) (bool, uint64, error) { return false, 1, nil }
 func (idleEtcd) Accounts(context.Context) (etcdclient.Accounts, error) {

@@ -74,6 +74,8 @@ var hints = map[string][]any{
 	"status.members[*].version": {"3.5.21", "3.5.35", "3.6.9", "3.6.14", "3.7.3"},
 
 	"spec.storage.size":                  {"8Gi", "8Gi", "1Gi"},
+	"spec.storage.onResize":              {"Replace", "Replace", "Replace", "Keep"},
+	"status.space.volume":                {"8Gi", "8Gi", "1Gi"},
 	"spec.etcd.quota":                    {"1Gi", "4Gi"},
 	"spec.pod.resources.requests.memory": {"8Gi"},
 
@@ -146,6 +148,7 @@ var presence = map[string]float64{
 	"spec.restoreKeys": 0.4, "spec.restoreKeys.backupRef": 0.8, "spec.restoreKeys.snapshot": 0.7, "spec.restoreKeys.plannedRevision": 0.7, "spec.without": 0.6, "spec.clusterID": 0.7,
 	"spec.etcd.additionalAdvertisePeerURLs": 0.1, "status.additionalPeerURLs": 0.95,
 	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
+	"status.space.quota": 0.8, "spec.storage.onResize": 0.5,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,
 	"spec.pod.resources.requests.memory": 0.8, "spec.pod.resources.limits.memory": 0.8,

@@ -35,7 +35,7 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	switch hasBudget := desired.WantsPDB(s) && s.Replicas() > 0; {
 	case hasBudget && found.DataDisputed:
 		r.Out.Report(v1alpha1.ConditionDrainsBlocked, metav1.ConditionTrue, v1alpha1.ReasonDataDisputed, v1alpha1.Problem{
-			Cause: "Node drains wait until the members have the same data, because a member that is away for long receives the leader's data.",
+			Cause: "Node drains wait until the data agrees, because a returning member may receive the leader's data.",
 			Steps: []v1alpha1.ProblemStep{
 				{Text: stepToEndDispute(s)},
 				{
