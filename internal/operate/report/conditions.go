@@ -139,9 +139,7 @@ func (c *Summary) fitToState(p *Problem) bool {
 			p.Steps = append(p.Steps, more...)
 			p.Message = conditions.Describe(p.Problem)
 		}
-	case isOutage && c.State == forming && p.Code == "":
-		p.Severity = v1alpha1.SeverityInfo
-	case isOutage && c.State == forming:
+	case isOutage && c.State == forming && p.Severity != v1alpha1.SeverityInfo: // There is no data yet that could be unavailable.
 		p.Severity, p.Title = v1alpha1.SeverityWarning, "Not ready"
 	}
 	return true

@@ -109,7 +109,7 @@ var breakages = []breakage{
 		must(p.t, listener.Close())
 		advertise("http://" + listener.Addr().String())
 		p.name = "moved"
-		p.create(1, sourced(source, 0))
+		p.create(1, sourced(source, 0), open)
 		return func() {
 			advertise(source.peer(0))
 			source.change(`{"paused":false}`)

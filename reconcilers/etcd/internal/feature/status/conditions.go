@@ -65,7 +65,7 @@ func (r *Reconciler) setQuorate() {
 func isStarting(s *state.Observed, outage v1alpha1.Problem) bool {
 	before := s.Condition(v1alpha1.ConditionQuorate)
 	switch {
-	case len(outage.Steps) > 0 || outage.ID != "" && outage.ID != v1alpha1.ReasonNoQuorum:
+	case len(outage.Steps) > 0, outage.ID != "" && outage.ID != v1alpha1.ReasonNoQuorum, s.PodCreationFailure != "":
 		return false
 	case !s.HasFormed():
 		return true
