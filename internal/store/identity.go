@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/internal/base/dial"
@@ -68,7 +69,20 @@ func cloudIdentity(ctx context.Context, region string) (aws.Credentials, error) 
 		}
 		provider, _ = identities.LoadOrStore(region, made)
 	}
-	return provider.(aws.CredentialsProvider).Retrieve(ctx)
+	return unexpired(provider.(aws.CredentialsProvider).Retrieve(ctx))
+}
+
+// unexpired refuses expired credentials, which the SDK goes on returning while their issuer is down. It keeps those
+// of an instance role, because the SDK reports at most an hour for them, whatever their true end is.
+func unexpired(found aws.Credentials, err error) (aws.Credentials, error) {
+	switch {
+	case err != nil || !found.Expired():
+	case found.Source == ec2rolecreds.ProviderName:
+		found.CanExpire = false
+	default:
+		return aws.Credentials{}, errors.New("the temporary credentials have expired, and could not be renewed")
+	}
+	return found, err
 }
 
 // newProvider returns a provider with an empty cache. It renews credentials when only the margin is left.
@@ -90,9 +104,6 @@ func (o Options) credentialsUntil(ctx context.Context, end time.Time) (aws.Crede
 		if fresh, err := provider.Retrieve(ctx); err == nil && !endsBefore(fresh, longest.Expires) {
 			longest = fresh
 		}
-	}
-	if longest.Expired() { // The SDK goes on returning them while their issuer is down.
-		return aws.Credentials{}, noIdentity{"the store's temporary credentials have expired", errors.New("they could not be renewed")}
 	}
 	return longest, nil
 }

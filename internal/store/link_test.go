@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 )
 
 // serveCredentials gives this process a container role, which issues key-1, key-2 and so on with these lifetimes, and then fails.
@@ -67,13 +70,23 @@ func TestLinkLastsAsLongAsPossible(t *testing.T) {
 }
 
 // The SDK goes on returning expired credentials while their issuer is down.
-func TestExpiredCredentialsSignNoLink(t *testing.T) {
-	s, err := New(Options{Endpoint: serveCredentials(t, []time.Duration{-time.Minute}), Bucket: "backups", CloudIdentity: true})
+func TestExpiredCredentialsAreNotUsed(t *testing.T) {
+	s, err := New(Options{Endpoint: serveCredentials(t, []time.Duration{-time.Minute, -time.Minute}), Bucket: "backups", CloudIdentity: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if link, err := LinkTo(t.Context(), s, "a", time.Hour); err == nil {
 		t.Errorf("got a link that ends at %s, want an error", link.Expires)
+	}
+	if _, err := s.Stat(t.Context(), "a"); err == nil || !strings.Contains(err.Error(), "could not be renewed") {
+		t.Errorf("got %v, want the cause", err)
+	}
+}
+
+func TestCredentialsOfAnInstanceRoleOutlastTheirReportedEnd(t *testing.T) {
+	found, err := unexpired(aws.Credentials{Source: ec2rolecreds.ProviderName, CanExpire: true, Expires: time.Now().Add(-time.Minute)}, nil)
+	if err != nil || endsBefore(found, time.Now().Add(time.Hour)) {
+		t.Errorf("got %+v and the error %v, want credentials that can sign a link", found, err)
 	}
 }
 

@@ -109,7 +109,7 @@ type personalCredentials struct {
 func (c personalCredentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	bounded, cancel := context.WithTimeout(ctx, processcreds.DefaultTimeout)
 	defer cancel()
-	found, err := c.provider.Retrieve(bounded)
+	found, err := unexpired(c.provider.Retrieve(bounded))
 	if err == nil || ctx.Err() != nil {
 		return found, ctx.Err()
 	}
