@@ -26,6 +26,9 @@ func TestWritesThatARestoreHasStoppedAreAnAlarm(t *testing.T) {
 		!strings.Contains(ready.Message, "a restore") || !strings.Contains(ready.Message, "talosctl etcd alarm disarm") || strings.Contains(ready.Message, "reset") {
 		t.Errorf("the alarms are %v, and Ready is %s: %s", status.Alarms, ready.Reason, ready.Message)
 	}
+	if got := status.Problems[0].Severity; got != v1alpha1.SeverityCritical {
+		t.Errorf("the severity is %s, although etcd rejects writes", got)
+	}
 	if got := figures(t, registry); !slices.Contains(got, "alarms{default,quay} 1") {
 		t.Errorf("the metrics are %v", got)
 	}

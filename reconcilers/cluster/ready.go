@@ -94,6 +94,9 @@ func verdict(f facts) (ready bool, reason string, p v1alpha1.Problem) {
 		p.Detail = conditions.Sentences(p.Detail, conditions.Describe(t.Problem))
 	}
 	p.Detail = conditions.Sentences(p.Detail, uncheckedVoters(f))
+	if slices.ContainsFunc(all, func(t trouble) bool { return t.reason == v1alpha1.ReasonAlarmRaised }) { // Any alarm stops all writes.
+		p.Severity = v1alpha1.SeverityCritical
+	}
 	return false, all[0].reason, p
 }
 

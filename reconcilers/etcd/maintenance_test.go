@@ -3,6 +3,7 @@ package etcd
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +99,10 @@ func TestAlarmStaysUntilALargerQuotaIsApplied(t *testing.T) {
 	}
 	l.wantStatus("ERR_SYNC_RESOURCE")
 	check()
+	l.passFor(time.Minute)
+	if !slices.ContainsFunc(l.etcd().Status.Problems, func(p v1alpha1.Problem) bool { return p.Severity == v1alpha1.SeverityCritical }) {
+		l.fatal("no problem is critical, although etcd rejects writes")
+	}
 
 	l.edit(func(s *v1alpha1.EtcdSpec) { s.Pod = nil })
 	l.passFor(10 * time.Minute)

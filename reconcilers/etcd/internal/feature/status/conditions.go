@@ -78,6 +78,10 @@ func isStarting(s *state.Observed, outage v1alpha1.Problem) bool {
 
 func (r *Reconciler) setReady() {
 	if reason, p := whyNotReady(r.State, r.Out); reason != "" {
+		// Any alarm stops all writes, also if another cause is reported. A restore raises one on purpose, and is work in progress.
+		if view := r.State.View; view != nil && len(view.Alarms) > 0 && !r.Out.ChangesHeld {
+			p.Severity = v1alpha1.SeverityCritical
+		}
 		r.Out.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, reason, p)
 		return
 	}
@@ -116,9 +120,7 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason string, _ v1alph
 		}
 		return v1alpha1.ReasonMemberUnhealthy, unhealthy
 	case alarms != "":
-		p := plain(alarms)
-		p.Severity = v1alpha1.SeverityCritical // etcd accepts no writes.
-		return v1alpha1.ReasonAlarmRaised, p
+		return v1alpha1.ReasonAlarmRaised, plain(alarms)
 	case len(leftover) > 0:
 		p := plain(fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.",
 			diagnose.Count(len(leftover), "member"), n, leftover[0].Label()))
