@@ -90,6 +90,12 @@ func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {
 				"conditions (a list of {name, expression}) and resources (a map of further matches)"}
 		}
 	}
+	// A command that is given a subdirectory looks for these settings only in its parent.
+	for _, listed := range yamlfile.Dirs(fsys, path.Dir(file))[1:] {
+		if path.Dir(listed) != path.Dir(file) {
+			return &yamlfile.SourceError{File: file, Problem: "folders: " + listed + " is not a direct subdirectory"}
+		}
+	}
 	if name, ok := settings["shared"].(string); ok {
 		if c.Shared, err = loadShared(fsys, path.Join(path.Dir(file), name)); err != nil {
 			return err

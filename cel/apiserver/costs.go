@@ -151,7 +151,8 @@ func (c *crdCheck) rules(schema *apiextensions.JSONSchemaProps, at *validation.C
 	}
 }
 
-func compileNode(at *validation.CELSchemaContext, env *environment.EnvSet) ([]schemacel.CompilationResult, error) {
+func compileNode(at *validation.CELSchemaContext, env *environment.EnvSet) (_ []schemacel.CompilationResult, err error) {
+	defer expr.Catch(func(cause error) { err = cause })
 	info, err := at.TypeInfo()
 	if err != nil {
 		return nil, fmt.Errorf("find the schema node's type: %w", err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // Layered judges a request as one layer of the API server does. It is safe for
@@ -64,7 +65,8 @@ func NewCRDLayer(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinit
 	return layer, nil
 }
 
-func compileSchema(version apiextensionsv1.CustomResourceDefinitionVersion) (compiledSchema, error) {
+func compileSchema(version apiextensionsv1.CustomResourceDefinitionVersion) (_ compiledSchema, err error) {
+	defer expr.Catch(func(cause error) { err = cause })
 	structural, err := crdschema.Structural(version)
 	if err != nil {
 		return compiledSchema{}, err

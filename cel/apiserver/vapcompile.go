@@ -12,6 +12,7 @@ import (
 	"k8s.io/apiserver/pkg/cel/environment"
 
 	"github.com/quorate/quorate/cel/internal/crdschema"
+	"github.com/quorate/quorate/cel/internal/expr"
 )
 
 // compilePolicy puts a policy together from the API server's parts, since its own
@@ -70,8 +71,8 @@ func expressionsOf(p *admissionregistrationv1.ValidatingAdmissionPolicy) policyE
 
 // check compiles each expression by itself, so that an error can name it, and
 // stores the variables for those that follow.
-func (x policyExpressions) check(compiler *admissioncel.CompositedCompiler, mode environment.Type) []error {
-	var problems []error
+func (x policyExpressions) check(compiler *admissioncel.CompositedCompiler, mode environment.Type) (problems []error) {
+	defer expr.Catch(func(cause error) { problems = append(problems, cause) })
 	for _, v := range x.policy.Spec.Variables {
 		result := compiler.CompileAndStoreVariable(&validating.Variable{Name: v.Name, Expression: v.Expression}, x.withAuthorizer, mode)
 		problems = append(problems, compileProblem("variable "+v.Name, result)...)

@@ -229,6 +229,9 @@ func TestMessagesNameTheCause(t *testing.T) {
 	onlyWebhook["w/mine.yaml"] = ruleFiles("expression: 'true'", "allow")["r/mine.yaml"]
 	bareCRD, _, _ := strings.Cut(queueCRD, "    schema:")
 	noSchema := policyFiles{"queue.yaml": bareCRD, "in.yaml": queue("name: a", "max: 5")}
+	crashingCRD := policyFiles{
+		"queue.yaml": with(queueCRD, "self.min <= self.max", `"[?dyn(self).a[?'b']] == []"`), "in.yaml": queue("name: a", "max: 5"),
+	}
 	runPolicyCommands(t, []policyRun{
 		{"rules of the webhook", onlyWebhook, "generate --vap-out out w", 0,
 			"Nothing is generated for the rules whose only layer is webhook: no-shrink, paint-approved."},
@@ -239,6 +242,10 @@ func TestMessagesNameTheCause(t *testing.T) {
 			"queue.yaml:8:3: no CRD defines the resource: queues.example.com"},
 		{"a wrong group", limitWith("[apps]", "['']"), checkWeb, 0, `"deployments" matches nothing in these API groups and versions; ` +
 			"it is served in apps/v1"},
+		{"a policy that crashes the compiler", limitWith("object.spec.replicas <= 3", "[?dyn(object).a[?request.name]] == []"), checkWeb, 1,
+			"the CEL compiler fails"},
+		{"a CRD that crashes the compiler", crashingCRD, "check queue.yaml in.yaml", 1, "the CEL compiler fails"},
+		{"the same CRD as a rule", crashingCRD, checkIn, 1, "the CEL compiler fails"},
 		{"an indented fence", input("The manifest:\n\n  ```yaml\n  kind: Pod\n  ```\n"), checkIn, 1, "in.yaml:3:3: found character that cannot start"},
 	})
 }

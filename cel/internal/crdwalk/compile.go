@@ -55,7 +55,8 @@ type nodeCompiler struct {
 }
 
 // compileAll compiles all of the node's rules; each that fails is an error.
-func (c *nodeCompiler) compileAll() ([]crdRule, error) {
+func (c *nodeCompiler) compileAll() (_ []crdRule, err error) {
+	defer expr.Catch(func(cause error) { err = fmt.Errorf("compile rules at %q: %w", c.path, cause) })
 	results, err := schemacel.Compile(c.schema, c.declType, celconfig.PerCallLimit, expr.BaseEnvSet(), schemacel.StoredExpressionsEnvLoader())
 	if err != nil {
 		return nil, fmt.Errorf("compile rules at %q: %w", c.path, err)

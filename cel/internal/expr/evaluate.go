@@ -22,14 +22,17 @@ func BaseEnvSet() *environment.EnvSet {
 	return environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion())
 }
 
-// Check parses an expression and checks its types. cel-go panics on some expressions, such as a list with an optional
-// element of a dynamic type. The manager compiles users' rules outside any request, where a panic would end the process.
-func Check(env *celgo.Env, expression string) (checked *celgo.Ast, issues *celgo.Issues) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			checked, issues = nil, celgo.ErrorAsIssues(fmt.Errorf("the CEL compiler fails on this expression, so write it another way: %v", cause))
-		}
-	}()
+// Catch reports a panic of the CEL compiler as an error, and must be deferred. cel-go panics on some expressions, such as a list
+// with an optional element of a dynamic type. The manager compiles users' rules outside any request, so it would crash.
+func Catch(report func(error)) {
+	if cause := recover(); cause != nil {
+		report(fmt.Errorf("the CEL compiler fails on an expression, so write that another way: %v", cause))
+	}
+}
+
+// Check parses an expression and checks its types.
+func Check(env *celgo.Env, expression string) (_ *celgo.Ast, issues *celgo.Issues) {
+	defer Catch(func(err error) { issues = celgo.ErrorAsIssues(err) })
 	return env.Compile(expression)
 }
 

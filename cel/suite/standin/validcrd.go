@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/suite/manifestfile"
 )
 
@@ -27,7 +28,10 @@ var (
 )
 
 // crdFaults is the API server's validation of a new CRD.
-func crdFaults(written *apiextensionsv1.CustomResourceDefinition) []manifestfile.Fault {
+func crdFaults(written *apiextensionsv1.CustomResourceDefinition) (faults []manifestfile.Fault) {
+	defer expr.Catch(func(cause error) {
+		faults = []manifestfile.Fault{{Path: []string{"spec"}, Problem: "spec: " + cause.Error(), Class: field.ErrorTypeInvalid}}
+	})
 	crd, internal := written.DeepCopy(), &apiextensions.CustomResourceDefinition{}
 	crd.Status = apiextensionsv1.CustomResourceDefinitionStatus{}
 	apiextensionsv1.SetObjectDefaults_CustomResourceDefinition(crd)

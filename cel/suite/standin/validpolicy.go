@@ -18,6 +18,7 @@ import (
 	"k8s.io/apiserver/pkg/admission/plugin/webhook/matchconditions"
 	"k8s.io/apiserver/pkg/cel/environment"
 
+	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/suite/manifestfile"
 )
 
@@ -98,6 +99,7 @@ var (
 
 // expressions checks the lists that have CEL.
 func (o *objections) expressions(spec *field.Path, p *admissionv1.ValidatingAdmissionPolicy) {
+	defer expr.Catch(func(cause error) { o.refuseIf(true, spec, cause.Error()) })
 	compiler, err := admissioncel.NewCompositedCompiler(policyEnv())
 	if err != nil {
 		o.add(field.InternalError(spec, err))
