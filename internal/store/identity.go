@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/internal/base/dial"
@@ -44,6 +45,9 @@ func (o Options) credentials() aws.CredentialsProvider {
 		found, err := cloudIdentity(ctx, region)
 		if err != nil {
 			identities.Delete(region) // the provider may be waiting for an answer that never comes
+			if errors.Is(err, errExpired) {
+				return found, noIdentity{"the cloud identity cannot be used", err}
+			}
 			return found, noIdentity{noCloudIdentity, dial.Fault(err)}
 		}
 		return found, nil
@@ -72,15 +76,18 @@ func cloudIdentity(ctx context.Context, region string) (aws.Credentials, error) 
 	return unexpired(provider.(aws.CredentialsProvider).Retrieve(ctx))
 }
 
+var errExpired = errors.New("the temporary credentials have expired, and could not be renewed")
+
 // unexpired refuses expired credentials, which the SDK goes on returning while their issuer is down. It keeps those
 // of an instance role, because the SDK reports at most an hour for them, whatever their true end is.
 func unexpired(found aws.Credentials, err error) (aws.Credentials, error) {
 	switch {
 	case err != nil || !found.Expired():
+	case found.Source == processcreds.ProviderName: // The SDK has just fetched these, and reports their end too early by the margin.
 	case found.Source == ec2rolecreds.ProviderName:
 		found.CanExpire = false
 	default:
-		return aws.Credentials{}, errors.New("the temporary credentials have expired, and could not be renewed")
+		return aws.Credentials{}, errExpired
 	}
 	return found, err
 }

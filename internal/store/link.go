@@ -24,7 +24,8 @@ type Link struct {
 	// Proxy is the URL of the proxy that RouteLinks has chosen, if any.
 	Proxy string `json:"proxy,omitempty"`
 	// Expires is when the store stops accepting the link. A download that has begun by then goes on. A session
-	// token from a Secret does not reveal its end, and may end the link earlier. Earlier releases left it zero.
+	// token from a Secret does not reveal its end, and may end the link earlier. So may the old credentials of an
+	// instance role whose issuer is down. Earlier releases left it zero.
 	Expires time.Time `json:"expires,omitzero"`
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 )
 
 // serveCredentials gives this process a container role, which issues key-1, key-2 and so on with these lifetimes, and then fails.
@@ -71,7 +72,8 @@ func TestLinkLastsAsLongAsPossible(t *testing.T) {
 
 // The SDK goes on returning expired credentials while their issuer is down.
 func TestExpiredCredentialsAreNotUsed(t *testing.T) {
-	s, err := New(Options{Endpoint: serveCredentials(t, []time.Duration{-time.Minute, -time.Minute}), Bucket: "backups", CloudIdentity: true})
+	endpoint := serveCredentials(t, []time.Duration{-time.Minute, -time.Minute})
+	s, err := New(Options{Endpoint: endpoint, Bucket: "backups", CloudIdentity: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,6 +82,8 @@ func TestExpiredCredentialsAreNotUsed(t *testing.T) {
 	}
 	if _, err := s.Stat(t.Context(), "a"); err == nil || !strings.Contains(err.Error(), "could not be renewed") {
 		t.Errorf("got %v, want the cause", err)
+	} else if strings.Contains(err.Error(), noCloudIdentity) {
+		t.Errorf("got %v, although credentials were found", err)
 	}
 }
 
@@ -87,6 +91,13 @@ func TestCredentialsOfAnInstanceRoleOutlastTheirReportedEnd(t *testing.T) {
 	found, err := unexpired(aws.Credentials{Source: ec2rolecreds.ProviderName, CanExpire: true, Expires: time.Now().Add(-time.Minute)}, nil)
 	if err != nil || endsBefore(found, time.Now().Add(time.Hour)) {
 		t.Errorf("got %+v and the error %v, want credentials that can sign a link", found, err)
+	}
+}
+
+func TestCredentialsOfAProcessAreUsedWithinTheMargin(t *testing.T) {
+	found := aws.Credentials{Source: processcreds.ProviderName, CanExpire: true, Expires: time.Now().Add(-renewBefore / 2)}
+	if _, err := unexpired(found, nil); err != nil {
+		t.Error(err)
 	}
 }
 
