@@ -78,8 +78,8 @@ func isStarting(s *state.Observed, outage v1alpha1.Problem) bool {
 
 func (r *Reconciler) setReady() {
 	if reason, p := whyNotReady(r.State, r.Out); reason != "" {
-		// Any alarm stops all writes, also if another cause is reported. A restore raises one on purpose, and is work in progress.
-		if view := r.State.View; view != nil && len(view.Alarms) > 0 && !r.Out.ChangesHeld {
+		// Any alarm stops all writes, also if another cause is reported. The one that a restore raises is not among Alarms.
+		if view := r.State.View; view != nil && len(view.Alarms) > 0 {
 			p.Severity = v1alpha1.SeverityCritical
 		}
 		r.Out.Report(v1alpha1.ConditionReady, metav1.ConditionFalse, reason, p)
