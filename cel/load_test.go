@@ -43,7 +43,8 @@ func TestLoadReadsOnlyTheListedSubdirectories(t *testing.T) {
 	files["rules/policy.yaml"].Data = []byte("folders: [listed, misspelt]")
 	_, err = cel.Load(files, "rules")
 	ruletest.WantText(t, ruletest.ErrorText(err), "list rule directory rules: open rules/misspelt: file does not exist")
-	files["rules/policy.yaml"].Data, files["rules/listed/deep/d-rule.yaml"] = []byte("folders: [listed/deep]"), files["rules/apart/c-rule.yaml"]
+	files["rules/policy.yaml"].Data = []byte("folders: [listed/deep]")
+	files["rules/listed/deep/d-rule.yaml"] = files["rules/apart/c-rule.yaml"]
 	_, err = cel.Load(files, "rules")
 	ruletest.WantText(t, ruletest.ErrorText(err), "rules/policy.yaml: folders: rules/listed/deep is not a direct subdirectory")
 }
