@@ -31,6 +31,13 @@ func (c *Catalogue) Rule(id string) (*Rule, bool) {
 	return nil, false
 }
 
+// ForObjectsOf returns a copy with only the rules for the objects of an ExternalEtcd, or else for all others.
+func (c *Catalogue) ForObjectsOf(isExternal bool) *Catalogue {
+	part := *c
+	part.Rules = slices.DeleteFunc(slices.Clone(c.Rules), func(r *Rule) bool { return !r.AppliesToObjectsOf(isExternal) })
+	return &part
+}
+
 // Sort puts the rules into the order that Load gives them.
 func (c *Catalogue) Sort() {
 	slices.SortFunc(c.Rules, func(a, b *Rule) int {

@@ -47,6 +47,8 @@ type gateRead struct {
 	program  celgo.Program
 	// selects is set if program gives a label selector, and not a name.
 	selects bool
+	// isExternal is LiveRead.External.
+	isExternal bool
 }
 
 // The environments of gate rules are those of a ValidatingAdmissionPolicy, with the rule's own node in place of the objects.
@@ -170,7 +172,7 @@ func (r *Rule) compile(env *celgo.Env, expression string, defined []Variable, wa
 func compileReads(r *Rule) ([]gateRead, error) {
 	var reads []gateRead
 	for _, variable := range slices.Sorted(maps.Keys(r.Live)) {
-		read := gateRead{variable: variable, resource: r.Live[variable].Resource}
+		read := gateRead{variable: variable, resource: r.Live[variable].Resource, isExternal: r.Live[variable].External}
 		field, expression := "name", r.Live[variable].Name
 		if selector := r.Live[variable].Selector; selector != "" {
 			field, expression, read.selects = "selector", selector, true

@@ -28,9 +28,10 @@ func (r *Rule) Covers(op Operation, subresource string) bool {
 	return slices.Contains(r.RunsOn(), op) && slices.Contains(r.RunsFor(), subresource)
 }
 
-// applies leaves out the rules that do not bind the requester.
+// applies leaves out the rules that do not bind the requester, and those for the objects of the other kind of cluster.
 func (g *gateRule) applies(r *Request) bool {
-	return g.rule.Covers(r.Operation, r.Subresource) && (!r.IsController || g.rule.Binds != BindsAllButController)
+	return g.rule.Covers(r.Operation, r.Subresource) && (!r.IsController || g.rule.Binds != BindsAllButController) &&
+		g.rule.AppliesToObjectsOf(r.IsExternal)
 }
 
 // selects reports whether the rule applies in a namespace with these labels.

@@ -91,7 +91,7 @@ func (e *Engine) LiveReads(r *Request) (map[string]LiveTarget, error) {
 func (v *gateVars) targets(gates []*gateRule) (targets map[string]LiveTarget, _ *UnreadError) {
 	for _, g := range gates {
 		for _, read := range g.reads {
-			if _, known := targets[read.variable]; known || !g.applies(v.request) {
+			if _, known := targets[read.variable]; known || read.isExternal || !g.applies(v.request) {
 				continue
 			}
 			if targets == nil {
@@ -123,6 +123,11 @@ func (v *gateVars) readAhead(gates []*gateRule) *UnreadError {
 	}
 	reads.Wait()
 	v.ahead = map[string]any{}
+	for _, g := range gates {
+		for _, read := range g.reads {
+			v.ahead[read.variable] = nil
+		}
+	}
 	causes := map[LiveTarget]error{}
 	for name, target := range targets {
 		var err error

@@ -31,6 +31,8 @@ type Request struct {
 	// EtcdName is the variable etcdName in the name or the selector of a live read. It is the Etcd in Namespace whose members
 	// the request could disrupt. A request for a Node is judged once for each such Etcd.
 	EtcdName string
+	// IsExternal means that EtcdName is that of an ExternalEtcd. Live must then be set, because its status says what to read.
+	IsExternal bool
 	// Now is the variable now. If it is zero, a rule that uses it ends in an error, and no exception is in force.
 	Now time.Time
 	// UserRulesDeadline ends the evaluation of the AdmissionRules. If it is zero, only the context does.
@@ -38,7 +40,7 @@ type Request struct {
 
 	// Cluster provides live, facts and the namespace's labels. If it is nil, each read fails with ErrNoCluster.
 	Cluster ClusterReader
-	// Live, Facts and NamespaceLabels replace what would be read from Cluster, for a test case. Live has the values by variable.
+	// Live, Facts and NamespaceLabels replace what would be read from Cluster. Live has the values by variable.
 	Live            map[string]any
 	Facts           *Facts
 	NamespaceLabels map[string]string

@@ -69,6 +69,8 @@ type LiveRead struct {
 	// Selector is such an expression that gives a label selector, which limits
 	// the list.
 	Selector string `json:"selector,omitempty"`
+	// External marks an object that only the request for an ExternalEtcd has. It is never read, and is null unless Request.Live has it.
+	External bool `json:"external,omitempty"`
 }
 
 // Action says what happens to a request that a rule objects to.
@@ -93,6 +95,8 @@ type Rule struct {
 	// Resources replaces Resource in a rule for several resources, which are all built in or all
 	// custom. Load sets Resource to the first custom one.
 	Resources []string `json:"resources,omitempty"`
+	// Protects lists whose objects a rule for built-in resources applies to: etcds, which is the default, and externaletcds.
+	Protects []string `json:"protects,omitempty"`
 	// Path is the schema node the rule is anchored at, dots between properties;
 	// empty is the root.
 	Path string `json:"path,omitempty"`
@@ -145,6 +149,14 @@ func (r *Rule) EffectiveBinding() Binding {
 		return BindsAllButController
 	}
 	return r.Binds
+}
+
+// AppliesToObjectsOf reports whether the rule applies to the objects of an ExternalEtcd, or else to all others.
+func (r *Rule) AppliesToObjectsOf(isExternal bool) bool {
+	if isExternal {
+		return slices.Contains(r.Protects, v1alpha1.ResourceExternalEtcds)
+	}
+	return len(r.Protects) == 0 || slices.Contains(r.Protects, v1alpha1.ResourceEtcds)
 }
 
 func (r *Rule) isFor(resource string) bool { return slices.Contains(r.AppliesTo(), resource) }

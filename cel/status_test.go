@@ -21,7 +21,7 @@ import (
 // writtenByKubernetes are the built-in resources whose status rules may read without protecting it. No role for users
 // can write those, and their owners correct them at once, which the sweep on real nodes checks. A rule would have to know
 // the user name of every platform's kubelets and controllers, and no pod would become ready where it did not.
-var writtenByKubernetes = []string{"v1/nodes", "v1/persistentvolumeclaims", "v1/persistentvolumes", "v1/pods"}
+var writtenByKubernetes = []string{"apps/v1/statefulsets", "v1/nodes", "v1/persistentvolumeclaims", "v1/persistentvolumes", "v1/pods"}
 
 // A refusal is worth nothing if the requester can first write the status on which it depends.
 func TestDenyRulesReadOnlyProtectedStatus(t *testing.T) {

@@ -43,6 +43,7 @@ func TestKindsHaveTheirNamesAndSubresources(t *testing.T) {
 		"EtcdOperation etcdoperations.quorate.dev Namespaced v1alpha1 qeo quorate status",
 		"Etcd etcds.quorate.dev Namespaced v1alpha1 qe quorate status .spec.replicas .status.replicas .status.selector",
 		"ExternalEtcdBackup externaletcdbackups.quorate.dev Namespaced v1alpha1 xeb quorate status",
+		"ExternalEtcd externaletcds.quorate.dev Namespaced v1alpha1 xe quorate status",
 		"TalosCluster talosclusters.quorate.dev Namespaced v1alpha1 tc quorate status",
 		"TalosEtcdBackup talosetcdbackups.quorate.dev Namespaced v1alpha1 teb quorate status",
 		"TalosMachine talosmachines.quorate.dev Namespaced v1alpha1 tm quorate status",

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cel"
 	rulefiles "github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/internal/admission/components"
+	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
 )
@@ -90,7 +91,8 @@ func TestTheWebhookFailsClosedForOwnObjectsAlone(t *testing.T) {
 	for _, w := range only[*admissionregistrationv1.ValidatingWebhookConfiguration](t).Webhooks {
 		sideEffects := admissionregistrationv1.SideEffectClassNoneOnDryRun // Each records Events, and one reserves deletions.
 		failurePolicy := admissionregistrationv1.Fail
-		if w.Name == components.NodeWebhook {
+		// Rolling updates, evictions and requests that only get a warning must pass while the webhook is down.
+		if name, _, _ := strings.Cut(w.Name, "."); slices.Contains([]string{"nodes", "rollouts", "evictions", "warnings"}, name) {
 			failurePolicy = admissionregistrationv1.Ignore
 		}
 		if *w.FailurePolicy != failurePolicy || *w.MatchPolicy != admissionregistrationv1.Equivalent ||
@@ -120,7 +122,7 @@ func TestOneIdentity(t *testing.T) {
 	configuration := only[*admissionregistrationv1.ValidatingWebhookConfiguration](t)
 	for _, w := range configuration.Webhooks {
 		want := fmt.Sprintf("request.userInfo.username != '%s'", identity)
-		if components.IsWebhook(w) {
+		if components.IsWebhook(w) || external.IsWebhook(w) {
 			continue // the manager writes their match conditions
 		}
 		if len(w.MatchConditions) != 2 || w.MatchConditions[0].Expression != want || strings.Contains(w.MatchConditions[1].Expression, "userInfo") {
@@ -151,10 +153,15 @@ func TestOneIdentity(t *testing.T) {
 func TestTheServiceLeadsToTheWebhook(t *testing.T) {
 	service := only[*corev1.Service](t)
 	for _, w := range only[*admissionregistrationv1.ValidatingWebhookConfiguration](t).Webhooks {
-		c := w.ClientConfig
+		c, path := w.ClientConfig, webhooks.Path
+		if strings.HasPrefix(w.Name, "warnings.") {
+			path = webhooks.ExternalWarnPath
+		} else if external.IsWebhook(w) {
+			path = webhooks.ExternalPath
+		}
 		if c.Service == nil || c.Service.Name != service.Name || c.Service.Namespace != service.Namespace ||
-			*c.Service.Path != webhooks.Path || *c.Service.Port != service.Spec.Ports[0].Port {
-			t.Errorf("%s calls %+v, want service %s/%s, port %d, path %s", w.Name, c.Service, service.Namespace, service.Name, service.Spec.Ports[0].Port, webhooks.Path)
+			*c.Service.Path != path || *c.Service.Port != service.Spec.Ports[0].Port {
+			t.Errorf("%s calls %+v, want service %s/%s, port %d, path %s", w.Name, c.Service, service.Namespace, service.Name, service.Spec.Ports[0].Port, path)
 		}
 		if len(c.CABundle) != 0 {
 			t.Errorf("%s carries a CA bundle: applying it would undo the manager's", w.Name)

@@ -26,6 +26,7 @@ var samples = map[string]string{
 	"talosetcdbackup.yaml": "TalosEtcdBackup",
 	"talosoperation.yaml":  "TalosOperation",
 
+	"externaletcd.yaml":       "ExternalEtcd",
 	"externaletcdbackup.yaml": "ExternalEtcdBackup",
 }
 

@@ -12,7 +12,7 @@ func TestNewObjectsAreNotObservedYet(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, crd := range crds {
-		if !slices.Contains([]string{"Etcd", "EtcdBackup", "EtcdOperation", "ExternalEtcdBackup"}, crd.Spec.Names.Kind) {
+		if !slices.Contains([]string{"Etcd", "EtcdBackup", "EtcdOperation", "ExternalEtcd", "ExternalEtcdBackup"}, crd.Spec.Names.Kind) {
 			continue
 		}
 		status := crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"]

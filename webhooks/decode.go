@@ -41,8 +41,12 @@ type reviewRequest struct {
 	// Options are decoded only for a deletion, which saves every other review the allocations.
 	Options stdjson.RawMessage `json:"options"`
 
-	// isOnlyWarned is set for a review that was sent to WarnPath.
+	// isOnlyWarned is set for a review that was sent to WarnPath or ExternalWarnPath.
 	isOnlyWarned bool
+	// isExternal is set for a review that was sent to ExternalPath or ExternalWarnPath.
+	isExternal bool
+	// wasEviction is set once an eviction has been turned into the deletion of its pod.
+	wasEviction bool
 	// isVerified is set if the sender has shown the client certificate of an API server. Any pod can send the other reviews.
 	isVerified bool
 	// bypasses are collected with the verdict, and recorded if the request is admitted.

@@ -168,7 +168,10 @@ func (r *replay) List(_ context.Context, into client.ObjectList, _ ...client.Lis
 }
 
 // PodsOnNode only tells the webhook which Etcd to judge, and there is only one.
-func (*replay) PodsOnNode(context.Context, string, string, string) ([]any, error) {
+func (*replay) PodsOnNode(_ context.Context, _, _, selector string) ([]any, error) {
+	if selector != reservation.MemberSelector {
+		return nil, nil
+	}
 	pod, err := runtime.DefaultUnstructuredConverter.ToUnstructured(readyPod(0))
 	return []any{pod}, err
 }

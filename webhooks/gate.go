@@ -115,7 +115,11 @@ func New(o Options) (*Gate, error) {
 
 // respond answers a review's request. A dry run gets the same verdict, and reserves nothing.
 func (g *Gate) respond(ctx context.Context, r *reviewRequest) *admissionv1.AdmissionResponse {
-	response, err := g.verdict(ctx, r)
+	b := newBudget(g.limit)
+	if r.isEviction() {
+		return g.judgeEviction(ctx, b, r)
+	}
+	response, err := g.verdict(ctx, b, r)
 	if err == nil {
 		return response
 	}
@@ -134,7 +138,7 @@ func (g *Gate) turnAway(r *reviewRequest, err error) *admissionv1.AdmissionRespo
 	return respondWith(no)
 }
 
-func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1.AdmissionResponse, error) {
+func (g *Gate) verdict(ctx context.Context, b budget, review *reviewRequest) (*admissionv1.AdmissionResponse, error) {
 	r, res, err := newRequest(review, g.known)
 	if err != nil {
 		return nil, err
@@ -142,13 +146,14 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 	if res.isRule {
 		return g.checkRule(review, r, res)
 	}
-	b := newBudget(g.limit)
-	r.IsController = g.controller.is(r.User)
+	r.IsController, r.IsExternal = g.controller.is(r.User), review.isExternal && res.builtIn != ""
+	if err := g.readParents(ctx, b, r, res); err != nil {
+		return nil, err
+	}
 	var verdict cel.Verdict
-	if disruptionOf(r) != "" {
-		reserves := g.reservations != nil && !review.isOnlyWarned && !r.IsController
-		verdict, err = disruptionReview{Gate: g, budget: b, request: r, resource: res, reserves: reserves}.judgeAndReserve(ctx)
-	} else if err = g.readParents(ctx, b, r, res); err == nil {
+	if r.IsExternal || disruptionOf(r) != "" {
+		verdict, err = g.newDisruptionReview(b, review, r, res).judgeAndReserve(ctx)
+	} else {
 		verdict, err = g.judged(ctx, b, r, g.connect(ctx, b, r))
 	}
 	if err != nil {

@@ -83,7 +83,8 @@ func (g *Gate) answer(w http.ResponseWriter, r *http.Request, buffer *bytes.Buff
 	if err != nil {
 		return http.StatusOK, seal(request.UID, g.turnAway(request, refuse(badReview, "%v", err)))
 	}
-	request.isOnlyWarned, request.isVerified = r.URL.Path == WarnPath, hasClientCertificate(r)
+	request.isOnlyWarned, request.isVerified = r.URL.Path == WarnPath || r.URL.Path == ExternalWarnPath, hasClientCertificate(r)
+	request.isExternal = r.URL.Path == ExternalPath || r.URL.Path == ExternalWarnPath
 	response := g.respond(&place.reads, request)
 	if request.isOnlyWarned {
 		admitWithWarnings(response)

@@ -16,16 +16,19 @@ import (
 	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/resources"
 	"github.com/quorate/quorate/internal/admission/components"
 )
 
@@ -111,21 +114,38 @@ type liveThrough struct {
 }
 
 func (l liveThrough) Get(ctx context.Context, resource, namespace, name string) (map[string]any, bool, error) {
-	typed := map[string]client.Object{"etcds": &v1alpha1.Etcd{}, nodeResource: &corev1.Node{},
-		volumeResource: &corev1.PersistentVolume{}}[resource]
+	typed := map[string]client.Object{
+		"etcds": &v1alpha1.Etcd{}, nodeResource: &corev1.Node{}, volumeResource: &corev1.PersistentVolume{}, podResource: &corev1.Pod{},
+		pvcResource: &corev1.PersistentVolumeClaim{}, statefulSetResource: &appsv1.StatefulSet{},
+	}[resource]
 	if err := l.reader.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, typed); err != nil {
 		return nil, false, client.IgnoreNotFound(err)
+	}
+	if kind := resources.BuiltIns()[resource].Kind; !kind.Empty() {
+		typed.GetObjectKind().SetGroupVersionKind(kind)
 	}
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(typed)
 	return object, true, err
 }
 
+func (l liveThrough) List(ctx context.Context, _, namespace string) ([]any, error) {
+	list := &v1alpha1.ExternalEtcdList{}
+	if err := l.reader.List(ctx, list, client.InNamespace(namespace)); err != nil {
+		return nil, err
+	}
+	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(list)
+	items, _ := object["items"].([]any)
+	return items, err
+}
+
 func (l liveThrough) PodsOnNode(ctx context.Context, node, namespace, selector string) ([]any, error) {
 	pods, err := l.Select(ctx, podResource, namespace, selector)
-	return slices.DeleteFunc(pods, func(pod any) bool {
-		name, _, _ := unstructured.NestedString(pod.(map[string]any), "spec", "nodeName")
-		return name != node
-	}), err
+	wanted, parseErr := labels.Parse(selector)
+	return slices.DeleteFunc(pods, func(item any) bool {
+		pod := unstructured.Unstructured{Object: item.(map[string]any)}
+		name, _, _ := unstructured.NestedString(pod.Object, "spec", "nodeName")
+		return name != node || !wanted.Matches(labels.Set(pod.GetLabels()))
+	}), errors.Join(err, parseErr)
 }
 
 func (l liveThrough) Select(ctx context.Context, resource, namespace, _ string) ([]any, error) {

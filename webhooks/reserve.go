@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -38,13 +37,26 @@ type disruptionReview struct {
 	budget   budget
 	request  *cel.Request
 	resource resource
-	// reserves is false if the rules only warn, or do not bind the requester.
-	reserves bool
+	// action is what an admitted request reserves. It is empty if the rules only warn, or do not bind the requester.
+	action reservation.Action
+}
+
+func (g *Gate) newDisruptionReview(b budget, review *reviewRequest, r *cel.Request, res resource) disruptionReview {
+	d := disruptionReview{Gate: g, budget: b, request: r, resource: res, action: disruptionOf(r)}
+	// The rules see the live parent of a Scale, and could not tell that the review was forged.
+	isForged := metadataString(review.OldObject, "uid") != metadataString(r.OldObject, "uid")
+	switch {
+	case g.reservations == nil || review.isOnlyWarned || r.IsController || isForged:
+		d.action = ""
+	case review.wasEviction:
+		d.action = reservation.EvictPod
+	}
+	return d
 }
 
 // claim is what a request has to reserve in one Etcd, with the Record that the rules have seen.
 type claim struct {
-	etcd    metav1.ObjectMeta
+	etcd    metav1.Object
 	record  *reservation.Record
 	wanted  []reservation.Entry
 	present reservation.Present
@@ -86,17 +98,22 @@ func (d disruptionReview) overrideCommand() string {
 }
 
 // attempt reserves nothing until every Etcd has admitted the request, because a reservation is never taken back.
-func (d disruptionReview) attempt(ctx context.Context, etcds []client.ObjectKey) (cel.Verdict, error) {
+func (d disruptionReview) attempt(ctx context.Context, etcds []affected) (cel.Verdict, error) {
 	var findings []cel.Finding
 	var warnings []string
+	var bypasses []cel.Bypass
 	var claims []claim
 	for _, etcd := range etcds {
 		kube.DropReads(ctx)
 		verdict, c, err := d.judgeFor(ctx, etcd)
+		if etcd.isOnlyWarned() {
+			verdict, err = onlyWarning(verdict, err), nil
+		}
 		if err != nil {
 			return cel.Verdict{}, err
 		}
 		findings, warnings = append(findings, verdict.Findings...), append(warnings, verdict.Warnings...)
+		bypasses = append(bypasses, verdict.Bypasses...)
 		if len(c.wanted) > 0 {
 			claims = append(claims, c)
 		}
@@ -105,9 +122,13 @@ func (d disruptionReview) attempt(ctx context.Context, etcds []client.ObjectKey)
 	if verdict.Outcome != cel.Allow {
 		return verdict, nil
 	}
-	verdict.Warnings = warnings
+	verdict.Warnings, verdict.Bypasses = warnings, bypasses
 	for _, c := range claims {
-		if err := c.record.Check(c.wanted, c.present, c.at); err != nil {
+		// A PDB may refuse an eviction after the webhook has admitted it, and a forged one needs no UID. The limit on unused
+		// reservations exists to give drains their turn, so it must not refuse them.
+		if err := c.record.Check(c.wanted, c.present, c.at); err != nil && d.action == reservation.EvictPod {
+			return verdict, nil
+		} else if err != nil {
 			return verdict, err
 		}
 	}
@@ -118,7 +139,7 @@ func (d disruptionReview) attempt(ctx context.Context, etcds []client.ObjectKey)
 	writing, stop := context.WithDeadline(context.WithoutCancel(ctx), d.budget.until.Add(writeGrace))
 	defer stop()
 	for _, c := range claims {
-		if err := d.reservations.Reserve(writing, &c.etcd, c.record, c.wanted, c.present, c.at); err != nil {
+		if err := d.reservations.Reserve(writing, c.etcd, c.record, c.wanted, c.present, c.at); err != nil {
 			return verdict, err
 		}
 	}
@@ -126,19 +147,30 @@ func (d disruptionReview) attempt(ctx context.Context, etcds []client.ObjectKey)
 }
 
 // judgeFor asks the rules about one Etcd. Package reservation explains why the Record is read first.
-func (d disruptionReview) judgeFor(ctx context.Context, etcd client.ObjectKey) (_ cel.Verdict, c claim, err error) {
+func (d disruptionReview) judgeFor(ctx context.Context, etcd affected) (_ cel.Verdict, c claim, err error) {
 	r := new(*d.request)
-	r.Namespace, r.EtcdName = etcd.Namespace, etcd.Name
-	reserves := d.reserves && len(validation.IsDNS1123Subdomain(etcd.Name)) == 0
+	r.Namespace, r.EtcdName, r.IsExternal = etcd.Namespace, etcd.Name, etcd.external != nil
+	reserves := d.action != "" && !etcd.isOnlyWarned() && len(validation.IsDNS1123Subdomain(etcd.Name)) == 0
+	if c.etcd = (&metav1.ObjectMeta{Namespace: etcd.Namespace, Name: etcd.Name}); r.IsExternal {
+		c.etcd = etcd.external
+	}
 	if reserves {
 		reading, cancel := d.budget.bound(ctx)
 		defer cancel()
-		if c.record, err = d.reservations.Read(reading, etcd); err != nil {
+		if c.record, err = d.reservations.Read(reading, reservation.KeyOf(c.etcd)); err != nil {
 			return cel.Verdict{}, c, refuseForNow(liveRead, "could not check for other disruptions: %s; nothing was changed, %s",
 				d.budget.cause(err), d.wayOut())
 		}
 	}
 	reader := d.connect(ctx, d.budget, r)
+	if r.IsExternal {
+		if r.Live, err = readExternal(reader, d.budget, etcd); err != nil {
+			return cel.Verdict{}, c, d.withOverride(err)
+		}
+		if set, _ := r.Live["statefulSet"].(map[string]any); r.Resource == statefulSetResource {
+			reserves = reserves && metadataString(set, "uid") == metadataString(r.OldObject, "uid")
+		}
+	}
 	if reserves {
 		if c.present, err = d.presentObjects(ctx, r); err != nil {
 			return cel.Verdict{}, c, d.withOverride(err)
@@ -148,7 +180,7 @@ func (d disruptionReview) judgeFor(ctx context.Context, etcd client.ObjectKey) (
 	}
 	verdict, err := d.judged(ctx, d.budget, r, reader)
 	if reserves && verdict.Outcome == cel.Allow {
-		c.etcd, c.wanted, err = d.wantedReservations(ctx, r)
+		err = d.addWanted(ctx, r, &c)
 	}
 	return verdict, c, d.withOverride(err)
 }
@@ -175,17 +207,17 @@ func (d disruptionReview) presentObjects(ctx context.Context, r *cel.Request) (r
 	return present, err
 }
 
-func (d disruptionReview) wantedReservations(
-	ctx context.Context, r *cel.Request,
-) (etcd metav1.ObjectMeta, wanted []reservation.Entry, _ error) {
+// addWanted completes a claim with what the request has to reserve.
+func (d disruptionReview) addWanted(ctx context.Context, r *cel.Request, c *claim) error {
 	var disruptions []map[string]string
 	if err := d.judge.ReadShared(ctx, r, disruptionsVariable, &disruptions); err != nil || len(disruptions) == 0 {
-		return etcd, nil, err
+		return err
 	}
 	for _, one := range disruptions {
-		wanted = append(wanted, reservation.Entry{Member: one["member"], Action: disruptionOf(r), UID: types.UID(one["uid"])})
+		c.wanted = append(c.wanted, reservation.Entry{Member: one["member"], Action: d.action, UID: types.UID(one["uid"])})
 	}
 	var uid string
 	err := d.judge.ReadShared(ctx, r, etcdUIDVariable, &uid)
-	return metav1.ObjectMeta{Namespace: r.Namespace, Name: r.EtcdName, UID: types.UID(uid)}, wanted, err
+	c.etcd.SetUID(types.UID(uid))
+	return err
 }

@@ -128,7 +128,7 @@ func TestReservationHoldsOthersUntilItExpires(t *testing.T) {
 		o := newOrders(t, 3, hasPDB)
 		o.admits(memberPVC(0, false))
 		o.now = noon.Add(reservation.Lifetime - time.Second)
-		const named = "The deletion of PVC data-orders-0 was admitted, " +
+		const named = "The deletion of the PVC of orders-0 was admitted, " +
 			"and is reserved until it is done or until 2030-01-02T12:02:00Z. (member-needed)"
 		o.refuses(readyPod(1), named)
 		o.refuses(memberPVC(2, false), named)

@@ -104,7 +104,7 @@ func (r resource) serves(subresource string) bool {
 	case cel.Main:
 		return true
 	case cel.Status:
-		return r.status
+		return r.status || r.builtIn == podResource
 	case cel.Scale:
 		return r.scale
 	case cel.Resize:

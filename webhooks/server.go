@@ -22,6 +22,12 @@ const Path = "/gate"
 // WarnPath is where reviews are answered with a warning in place of each refusal.
 const WarnPath = Path + "/warn"
 
+// ExternalPath and ExternalWarnPath are Path and WarnPath for the objects of ExternalEtcds.
+const (
+	ExternalPath     = Path + "/external"
+	ExternalWarnPath = ExternalPath + "/warn"
+)
+
 // Defaults of ServerOptions, but for the drain delay, which is the manager's.
 const (
 	DefaultAddress = ":9443"
@@ -92,8 +98,9 @@ func NewServer(o ServerOptions) (*Server, error) {
 	s := &Server{o: withDefaults(o)}
 	mux := http.NewServeMux()
 	gate := s.lastCall(s.toClients(o.Gate))
-	mux.Handle(Path, gate)
-	mux.Handle(WarnPath, gate)
+	for _, path := range []string{Path, WarnPath, ExternalPath, ExternalWarnPath} {
+		mux.Handle(path, gate)
+	}
 	s.http = &http.Server{
 		Handler: mux, TLSConfig: serving(o.TLS, o.Clients), Protocols: protocols(),
 		ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,

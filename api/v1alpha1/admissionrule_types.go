@@ -47,7 +47,7 @@ const (
 )
 
 // RuleResource is the plural name of a kind that an AdmissionRule can apply to or read.
-// +kubebuilder:validation:Enum=etcds;etcdbackups;etcdoperations;talosclusters;talosmachines;talosetcdbackups;talosoperations;externaletcdbackups
+// +kubebuilder:validation:Enum=etcds;etcdbackups;etcdoperations;talosclusters;talosmachines;talosetcdbackups;talosoperations;externaletcds;externaletcdbackups
 type RuleResource string
 
 // AdmissionRuleSpec has the fields of a rule file that apply to the webhook.

@@ -13,7 +13,7 @@ const (
 )
 
 // ConditionQuorate is True while enough voting members are healthy for etcd to commit
-// writes. It is set on Etcd and TalosCluster.
+// writes. It is set on Etcd, ExternalEtcd and TalosCluster.
 const ConditionQuorate = "Quorate"
 
 // Condition types of Etcd.

@@ -33,12 +33,17 @@ type ExternalEtcdBackup struct {
 type ExternalEtcdBackupSpec struct {
 	// endpoints lists 1 to 10 client URLs of the cluster, such as
 	// https://192.0.2.10:2379, all with the same scheme. If they fail, Quorate
-	// uses status.memberURLs.
-	// +required
+	// uses status.memberURLs. Set either endpoints or externalEtcdRef.
+	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=10
-	Endpoints []URL `json:"endpoints"`
+	Endpoints []URL `json:"endpoints,omitempty"`
+
+	// externalEtcdRef names an ExternalEtcd, whose endpoints are used. So are its
+	// credentials, unless credentialsRef is set.
+	// +optional
+	ExternalEtcdRef LocalRef `json:"externalEtcdRef,omitzero"`
 
 	// credentialsRef names a Secret with the CA of etcd's serving certificates
 	// (ca.crt), a client certificate (tls.crt and tls.key), and a login (username

@@ -1,7 +1,7 @@
 // Package v1alpha1 contains Quorate's API: etcd clusters that run as a StatefulSet
 // (Etcd, EtcdBackup, EtcdOperation), and the etcd of Talos Linux control planes
-// (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation). An ExternalEtcdBackup backs up
-// any other etcd. An AdmissionRule adds a rule of your own to those kinds.
+// (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation). An ExternalEtcd protects
+// any other etcd, and an ExternalEtcdBackup backs it up. An AdmissionRule adds a rule of your own to those kinds.
 //
 // The comments on kinds and fields are also shown by `kubectl explain`.
 // Validation that compares fields, or the old and new versions of an object, is
@@ -33,6 +33,7 @@ const (
 	ResourceTalosMachines       = "talosmachines"
 	ResourceTalosEtcdBackups    = "talosetcdbackups"
 	ResourceTalosOperations     = "talosoperations"
+	ResourceExternalEtcds       = "externaletcds"
 	ResourceExternalEtcdBackups = "externaletcdbackups"
 	ResourceAdmissionRules      = "admissionrules"
 )
@@ -51,6 +52,7 @@ func addKnownTypes(s *runtime.Scheme) error {
 		&TalosMachine{}, &TalosMachineList{},
 		&TalosEtcdBackup{}, &TalosEtcdBackupList{},
 		&TalosOperation{}, &TalosOperationList{},
+		&ExternalEtcd{}, &ExternalEtcdList{},
 		&ExternalEtcdBackup{}, &ExternalEtcdBackupList{},
 		&AdmissionRule{}, &AdmissionRuleList{},
 	)

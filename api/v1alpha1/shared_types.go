@@ -79,7 +79,7 @@ type EtcdMember struct {
 	// +optional
 	UnhealthySince metav1.Time `json:"unhealthySince,omitzero"`
 	// volumeDeleted is true if the member's PersistentVolume is Terminating or
-	// gone. Only an Etcd reports it.
+	// gone. A TalosCluster does not report it.
 	// +optional
 	VolumeDeleted bool `json:"volumeDeleted,omitempty"`
 }

@@ -103,7 +103,7 @@ func BuiltInWebhookMatch(c *cel.Catalogue, target WebhookTarget, controller stri
 				at := endpoint{resource, subresource}
 				operations[at] = append(operations[at], r.RunsOn()...)
 			}
-			clause, err := couldObject(r, sent, subresource)
+			clause, err := CouldObject(r, sent, subresource)
 			if err != nil {
 				return WebhookMatch{}, fmt.Errorf("rule %s: %w", r.ID, err)
 			}
@@ -118,7 +118,7 @@ func BuiltInWebhookMatch(c *cel.Catalogue, target WebhookTarget, controller stri
 		return cmp.Or(cmp.Compare(a.resource, b.resource), cmp.Compare(a.subresource, b.subresource))
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(operations), byName) {
-		m.Rules = append(m.Rules, ruleWithOperations(at.resource, at.subresource, operations[at]))
+		m.Rules = append(m.Rules, WebhookRule(at.resource, at.subresource, operations[at]...))
 	}
 	if target.IsScale {
 		m.MatchConditions = append(m.MatchConditions, scaleCondition(match))
@@ -133,7 +133,8 @@ func BuiltInWebhookMatch(c *cel.Catalogue, target WebhookTarget, controller stri
 	return m, nil
 }
 
-func ruleWithOperations(resource, subresource string, operations []cel.Operation) admissionregistrationv1.RuleWithOperations {
+// WebhookRule returns the rule that matches these operations on a built-in resource.
+func WebhookRule(resource, subresource string, operations ...cel.Operation) admissionregistrationv1.RuleWithOperations {
 	gvr := resources.Resolve(resource, schema.GroupVersion{})
 	rule := admissionregistrationv1.RuleWithOperations{Rule: admissionregistrationv1.Rule{
 		APIGroups: []string{gvr.Group}, APIVersions: []string{gvr.Version}, Resources: []string{path.Join(gvr.Resource, subresource)},
@@ -149,8 +150,8 @@ func ruleWithOperations(resource, subresource string, operations []cel.Operation
 	return rule
 }
 
-// couldObject returns an expression that is true for every request for these resources that the rule objects to.
-func couldObject(r *cel.Rule, of []string, subresource string) (string, error) {
+// CouldObject returns an expression that is true for every request for these resources that the rule objects to.
+func CouldObject(r *cel.Rule, of []string, subresource string) (string, error) {
 	var resources, operations []string
 	for _, resource := range of {
 		resources = append(resources, literal(path.Base(resource)))

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/resources"
@@ -170,6 +171,8 @@ func scopeProblems(r *cel.Rule) []string {
 		"operations %v: must be CREATE, UPDATE or DELETE, without duplicates", r.Operations)
 	c.want(known(r.Subresources, cel.Subresources()...),
 		"subresources %q: must be \"\", status, scale or resize, without duplicates", r.Subresources)
+	c.want(known(r.Protects, v1alpha1.ResourceEtcds, v1alpha1.ResourceExternalEtcds),
+		"protects %q: must be etcds or externaletcds, without duplicates", r.Protects)
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
 		c.want(expr.IsIdentifier(name), "live.%s: must be a CEL identifier", name)
 		c.wantResource("live."+name+".resource", r.Live[name].Resource)

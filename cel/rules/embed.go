@@ -4,7 +4,7 @@ package rules
 
 import "embed"
 
-// Components is the folder of FS with the rules for the objects that an Etcd is made of.
+// Components is the folder of FS with the rules for the objects that an Etcd or an ExternalEtcd is made of.
 const Components = "components"
 
 // FS holds the rule files, the cases and the suite's settings.

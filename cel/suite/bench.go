@@ -110,6 +110,7 @@ func (b *bench) prepare(rule *cel.Rule, c *casefile.Case) (*trial, error) {
 	request.Authorizer = casefile.Granted{Grants: c.Allow, Group: b.folder.Catalogue.Group, Namespace: request.Namespace}
 	request.Reservations = c.Reservations
 	request.EtcdName, _, _ = unstructured.NestedString(request.OldObject, "metadata", "labels", "app.kubernetes.io/instance")
+	request.IsExternal = c.Live["external"] != nil || !rule.AppliesToObjectsOf(false)
 	request.Live, err = b.live(c, request)
 	problems = append(problems, err)
 	return &trial{c: c, rule: rule, of: k, request: request}, errors.Join(problems...)

@@ -38,7 +38,7 @@ func TestAPIReferenceBeginsWithTheKinds(t *testing.T) {
 	for _, heading := range regexp.MustCompile(`(?m)^#{3,} (\w+)$`).FindAllSubmatch(page, -1) {
 		types = append(types, string(heading[1]))
 	}
-	if want := []string{"Etcd", "EtcdSpec", "EtcdBackup", "EtcdBackupSpec", "EtcdOperation", "EtcdOperationSpec", "ExternalEtcdBackup", "ExternalEtcdBackupSpec", "TalosCluster"}; !slices.Equal(types[:len(want)], want) {
+	if want := []string{"Etcd", "EtcdSpec", "EtcdBackup", "EtcdBackupSpec", "EtcdOperation", "EtcdOperationSpec", "ExternalEtcd", "ExternalEtcdSpec", "ExternalEtcdBackup", "ExternalEtcdBackupSpec", "TalosCluster"}; !slices.Equal(types[:len(want)], want) {
 		t.Errorf("the page begins with %q, want %q", types[:len(want)], want)
 	}
 	if slices.Sort(types); len(slices.Compact(slices.Clone(types))) != len(types) {

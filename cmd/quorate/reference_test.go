@@ -117,7 +117,15 @@ func rulesReference(t *testing.T) string {
 	for _, resource := range slices.Sorted(maps.Keys(byResource)) {
 		section("Rules for "+resource, byResource[resource])
 	}
-	section("Rules for the pods, PVCs and other objects of an Etcd", parts.Rules)
+	section("Rules for the pods, PVCs and other objects of an Etcd", parts.ForObjectsOf(false).Rules)
+	var common []string
+	external := slices.DeleteFunc(parts.ForObjectsOf(true).Rules, func(r *cel.Rule) bool {
+		if r.AppliesToObjectsOf(false) {
+			common = append(common, fmt.Sprintf("[`%[1]s`](#%[1]s)", r.ID))
+		}
+		return r.AppliesToObjectsOf(false)
+	})
+	section("Rules for the objects of an ExternalEtcd\n\nThese rules for an Etcd apply too: "+strings.Join(common, ", ")+".", external)
 	return page.String()
 }
 

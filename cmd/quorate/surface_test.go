@@ -45,7 +45,7 @@ func TestNothingRemovesAMember(t *testing.T) {
 		}
 	}
 	slices.Sort(kinds)
-	if want := []string{"AdmissionRule", "Etcd", "EtcdBackup", "EtcdOperation", "ExternalEtcdBackup", "TalosCluster", "TalosEtcdBackup", "TalosMachine", "TalosOperation"}; !slices.Equal(kinds, want) {
+	if want := []string{"AdmissionRule", "Etcd", "EtcdBackup", "EtcdOperation", "ExternalEtcd", "ExternalEtcdBackup", "TalosCluster", "TalosEtcdBackup", "TalosMachine", "TalosOperation"}; !slices.Equal(kinds, want) {
 		t.Errorf("kinds %q, want %q", kinds, want)
 	}
 }

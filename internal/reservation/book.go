@@ -49,7 +49,15 @@ func labelsOf(etcd string) map[string]string {
 // InstanceLabel has the name of the Etcd that an object belongs to.
 const InstanceLabel = "app.kubernetes.io/instance"
 
-// Read returns the Record of an Etcd. A PDB that only has the Etcd's name is no part of it.
+// KeyOf returns the key of the Record of an Etcd or an ExternalEtcd. The latter's name could also be an Etcd's, or be too long for a label.
+func KeyOf(etcd metav1.Object) types.NamespacedName {
+	if _, isExternal := etcd.(*v1alpha1.ExternalEtcd); isExternal {
+		return types.NamespacedName{Namespace: etcd.GetNamespace(), Name: "external-" + string(etcd.GetUID())}
+	}
+	return types.NamespacedName{Namespace: etcd.GetNamespace(), Name: etcd.GetName()}
+}
+
+// Read returns the Record with a key. A PDB that only has the Etcd's name is no part of it.
 func (b *Book) Read(ctx context.Context, etcd types.NamespacedName) (*Record, error) {
 	pdb, lease := &policyv1.PodDisruptionBudget{}, &coordinationv1.Lease{}
 	var pdbErr error
@@ -92,7 +100,7 @@ func (b *Book) Reserve(ctx context.Context, etcd metav1.Object, r *Record, wante
 			return failure("create Lease "+r.lease.Name, err)
 		}
 	}
-	key := types.NamespacedName{Namespace: etcd.GetNamespace(), Name: etcd.GetName()}
+	key := KeyOf(etcd)
 	if failedAt, hasFailed := b.LeaseFailedAt.Load(key); hasFailed && isWithin(unusedWindow, failedAt.(time.Time), now) {
 		if err := b.writeLease(ctx, key, r, entries, now); err != nil {
 			return err
@@ -153,10 +161,14 @@ func addToPDB(status *policyv1.PodDisruptionBudgetStatus, e Entry) bool {
 
 // newLease does not block the Etcd's deletion, which would need a permission on the Etcd.
 func newLease(etcd metav1.Object) *coordinationv1.Lease {
+	key, kind := KeyOf(etcd), "Etcd"
+	if _, isExternal := etcd.(*v1alpha1.ExternalEtcd); isExternal {
+		kind = "ExternalEtcd"
+	}
 	return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
-		Namespace: etcd.GetNamespace(), Name: etcd.GetName() + kube.ReservationsSuffix, Labels: labelsOf(etcd.GetName()),
+		Namespace: key.Namespace, Name: key.Name + kube.ReservationsSuffix, Labels: labelsOf(key.Name),
 		OwnerReferences: []metav1.OwnerReference{
-			{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Etcd", Name: etcd.GetName(), UID: etcd.GetUID()},
+			{APIVersion: v1alpha1.GroupVersion.String(), Kind: kind, Name: etcd.GetName(), UID: etcd.GetUID()},
 		},
 	}}
 }

@@ -34,7 +34,7 @@ type Stop struct {
 
 // ReserveStop makes one attempt to reserve a Stop. It returns why the controller has to wait, as sentences, or nothing.
 func (b *Book) ReserveStop(ctx context.Context, stop Stop, now time.Time) (obstacle string, _ error) {
-	etcd := types.NamespacedName{Namespace: stop.Etcd.GetNamespace(), Name: stop.Etcd.GetName()}
+	etcd := KeyOf(stop.Etcd)
 	record, err := b.Read(ctx, etcd)
 	if err != nil || stop.IsEviction && record.pdb != nil {
 		return "", err
@@ -129,7 +129,7 @@ func (s Stop) isServing(pod *corev1.Pod, now time.Time) bool {
 // ReserveEvictions makes one attempt to reserve pods that Kubernetes is going to evict, whatever the quorum can spare.
 // The caller repeats it for as long as that is so.
 func (b *Book) ReserveEvictions(ctx context.Context, etcd metav1.Object, pods []*corev1.Pod, present Present, now time.Time) error {
-	record, err := b.Read(ctx, types.NamespacedName{Namespace: etcd.GetNamespace(), Name: etcd.GetName()})
+	record, err := b.Read(ctx, KeyOf(etcd))
 	if err != nil {
 		return err
 	}

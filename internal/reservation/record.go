@@ -12,6 +12,8 @@
 //     reserves there too, which is how evictions take part without calling a webhook.
 //   - A Lease has the deletions and the controller's own disruptions, with the UIDs of their objects. An Etcd may have
 //     no PDB, and Kubernetes drops an entry from the PDB if the pod is missing. The Lease also remembers unused reservations.
+//
+// An ExternalEtcd has only the Lease, because its PDB belongs to a chart. The webhook reserves its evictions too.
 package reservation
 
 import (
@@ -54,6 +56,8 @@ const (
 	DeleteVolume Action = "DeleteVolume"
 	DeleteNode   Action = "DeleteNode"
 	TaintNode    Action = "TaintNode"
+	EvictPod     Action = "EvictPod"
+	ScaleDown    Action = "ScaleDown"
 )
 
 // The controller reserves its own disruptions, and a pod whose toleration of a taint is running out.
@@ -85,13 +89,17 @@ func (e Entry) describe() string {
 	case DeletePod:
 		what = "The deletion of pod " + e.Member
 	case DeletePVC:
-		what = "The deletion of PVC data-" + e.Member
+		what = "The deletion of the PVC of " + e.Member
 	case DeleteVolume:
 		what = "The deletion of the PersistentVolume of " + e.Member
 	case DeleteNode:
 		what = "The deletion of the Node of " + e.Member
 	case TaintNode:
 		what = "A taint of the Node of " + e.Member
+	case EvictPod:
+		what = "The eviction of pod " + e.Member
+	case ScaleDown:
+		what = "A scale-down that stops pod " + e.Member
 	case AwaitEviction:
 		return fmt.Sprintf("Pod %s will be evicted when its toleration of a taint ends.", e.Member)
 	case Restart:

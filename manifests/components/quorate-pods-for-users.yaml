@@ -47,7 +47,7 @@ spec:
       )
     message: 'Lowering or adding a memory limit of an etcd member''s pod is refused:
       the member could be killed without a quorum check. Set spec.pod.resources of
-      the Etcd instead. (memory-limit-kept)'
+      the Etcd, or update the StatefulSet of an ExternalEtcd. (memory-limit-kept)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -57,7 +57,8 @@ spec:
       )
     message: 'Changing the images or activeDeadlineSeconds of an etcd member''s pod
       is refused: the member would stop without a quorum check. Set spec.etcd.version
-      or spec.etcd.image of the Etcd instead. (pod-keeps-running)'
+      or spec.etcd.image of the Etcd, or update the StatefulSet of an ExternalEtcd.
+      (pod-keeps-running)'
     reason: Forbidden
   variables:
   - expression: object.spec.containers + object.spec.?initContainers.orValue([])

@@ -9,6 +9,7 @@ resources:
 - quorate.dev_etcdoperations.yaml
 - quorate.dev_etcds.yaml
 - quorate.dev_externaletcdbackups.yaml
+- quorate.dev_externaletcds.yaml
 - quorate.dev_talosclusters.yaml
 - quorate.dev_talosetcdbackups.yaml
 - quorate.dev_talosmachines.yaml

@@ -189,6 +189,7 @@ spec:
                       - talosmachines
                       - talosetcdbackups
                       - talosoperations
+                      - externaletcds
                       - externaletcdbackups
                       type: string
                     selector:
@@ -297,6 +298,7 @@ spec:
                 - talosmachines
                 - talosetcdbackups
                 - talosoperations
+                - externaletcds
                 - externaletcdbackups
                 type: string
               variables:

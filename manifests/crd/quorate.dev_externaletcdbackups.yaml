@@ -120,7 +120,7 @@ spec:
                 description: |-
                   endpoints lists 1 to 10 client URLs of the cluster, such as
                   https://192.0.2.10:2379, all with the same scheme. If they fail, Quorate
-                  uses status.memberURLs.
+                  uses status.memberURLs. Set either endpoints or externalEtcdRef.
                 items:
                   description: URL is an HTTP or HTTPS URL with a host and a port,
                     and no path.
@@ -132,6 +132,20 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: atomic
+              externalEtcdRef:
+                description: |-
+                  externalEtcdRef names an ExternalEtcd, whose endpoints are used. So are its
+                  credentials, unless credentialsRef is set.
+                properties:
+                  name:
+                    description: name is the name of the referenced object.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
               identityRef:
                 description: |-
                   identityRef names the Secret that contains the output of age-keygen under
@@ -310,7 +324,6 @@ spec:
                 pattern: ^(@hourly|@daily|@weekly|[^\s@]+(\s+[^\s]+){4})$
                 type: string
             required:
-            - endpoints
             - identityRef
             - objectStore
             - schedule
@@ -375,8 +388,13 @@ spec:
                 and all need the same one. Begin each with https://, as in https://192.0.2.10:2379,
                 or each with http://. (endpoints-one-scheme)'
               reason: FieldValueInvalid
-              rule: self.endpoints.all(e, e.startsWith('https:')) || self.endpoints.all(e,
-                e.startsWith('http:'))
+              rule: '!has(self.endpoints) || self.endpoints.all(e, e.startsWith(''https:''))
+                || self.endpoints.all(e, e.startsWith(''http:''))'
+            - fieldPath: .endpoints
+              message: 'This backup is refused: it must say in one way which cluster
+                to back up. Set either spec.endpoints or spec.externalEtcdRef. (endpoints-or-external-etcd)'
+              reason: FieldValueInvalid
+              rule: has(self.endpoints) != has(self.externalEtcdRef)
           status:
             default:
               observedGeneration: -1

@@ -381,7 +381,7 @@ spec:
                     volumeDeleted:
                       description: |-
                         volumeDeleted is true if the member's PersistentVolume is Terminating or
-                        gone. Only an Etcd reports it.
+                        gone. A TalosCluster does not report it.
                       type: boolean
                   required:
                   - healthy

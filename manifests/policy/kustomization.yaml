@@ -14,6 +14,8 @@ resources:
 - quorate-etcds.yaml
 - quorate-externaletcdbackups-status-for-users.yaml
 - quorate-externaletcdbackups.yaml
+- quorate-externaletcds-status-for-users.yaml
+- quorate-externaletcds.yaml
 - quorate-talosclusters-status-for-users.yaml
 - quorate-talosclusters.yaml
 - quorate-talosetcdbackups-status-for-users.yaml

@@ -98,11 +98,18 @@ spec:
     reason: Invalid
   - expression: |-
       variables.spec == null || (
-      variables.spec.endpoints.all(e, e.startsWith('https:')) || variables.spec.endpoints.all(e, e.startsWith('http:'))
+      !has(variables.spec.endpoints) || variables.spec.endpoints.all(e, e.startsWith('https:')) || variables.spec.endpoints.all(e, e.startsWith('http:'))
       ) ? true : variables.spec == variables.oldSpec
     message: 'These spec.endpoints are refused: every URL needs a scheme, and all
       need the same one. Begin each with https://, as in https://192.0.2.10:2379,
       or each with http://. (endpoints-one-scheme)'
+    reason: Invalid
+  - expression: |-
+      variables.spec == null || (
+      has(variables.spec.endpoints) != has(variables.spec.externalEtcdRef)
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'This backup is refused: it must say in one way which cluster to back
+      up. Set either spec.endpoints or spec.externalEtcdRef. (endpoints-or-external-etcd)'
     reason: Invalid
   variables:
   - expression: object.?spec.?objectStore.orValue(null)

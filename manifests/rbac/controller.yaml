@@ -15,6 +15,13 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [etcds/status, etcdbackups/status, etcdoperations/status, etcds/scale]
   verbs: [get, update, patch]
+# Report the members of clusters that Quorate does not run.
+- apiGroups: [quorate.dev]
+  resources: [externaletcds]
+  verbs: [get, list, watch]
+- apiGroups: [quorate.dev]
+  resources: [externaletcds/status]
+  verbs: [patch]
 # Reconcile Talos clusters, with their machines, backups and operations.
 - apiGroups: [quorate.dev]
   resources: [talosclusters, talosmachines, talosetcdbackups, talosoperations]
@@ -47,7 +54,7 @@ rules:
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
-# Set the CA bundle, and the rules for components and AdmissionRules, in Quorate's own webhook configuration.
+# Set the CA bundle, and the rules for components, ExternalEtcds and AdmissionRules, in Quorate's own webhook configuration.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [quorate-gate]
@@ -69,6 +76,7 @@ rules:
   - quorate-etcds-for-users
   - quorate-etcds-status-for-users
   - quorate-externaletcdbackups-status-for-users
+  - quorate-externaletcds-status-for-users
   - quorate-talosclusters-status-for-users
   - quorate-talosetcdbackups-status-for-users
   - quorate-talosmachines-for-users
@@ -94,6 +102,7 @@ rules:
   - etcds.quorate.dev
   - etcdbackups.quorate.dev
   - etcdoperations.quorate.dev
+  - externaletcds.quorate.dev
   - externaletcdbackups.quorate.dev
   - talosclusters.quorate.dev
   - talosmachines.quorate.dev

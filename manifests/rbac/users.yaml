@@ -11,7 +11,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, externaletcds, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
@@ -45,7 +45,7 @@ rules:
   verbs: [get, update, patch]
 ---
 # An EtcdBackup can use any credentials in its namespace, and can encrypt the data of any Etcd
-# there to a key of its author's. This role is for users who can read the Secrets there.
+# there to a key of its author's. An ExternalEtcd can use those credentials too. This role is for users who can read the Secrets there.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -56,7 +56,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
 - apiGroups: [quorate.dev]
-  resources: [etcdbackups]
+  resources: [etcdbackups, externaletcds]
   verbs: [get, list, watch, create, update, patch, delete]
 ---
 # Not aggregated. Deleting a TalosMachine drains its Node, and a backup contains every
@@ -71,7 +71,7 @@ metadata:
     app.kubernetes.io/name: quorate
 rules:
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, externaletcds, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch, create, update, patch, delete]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]

@@ -16,10 +16,10 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 rules:
-# Check whether an Etcd can spare a pod or a PVC, and find the members on a Node.
+# Check whether an Etcd can spare a pod or a PVC, and find the members on a Node. An eviction does not contain its pod.
 - apiGroups: [""]
   resources: [pods, persistentvolumeclaims]
-  verbs: [list]
+  verbs: [get, list]
 # A request to scale a StatefulSet does not contain the StatefulSet.
 - apiGroups: [apps]
   resources: [statefulsets]
@@ -30,7 +30,7 @@ rules:
   verbs: [create]
 # Read the current state during admission.
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, externaletcds, externaletcdbackups, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list]
 # Watch the AdmissionRules, report on them, and match their namespace selectors.
 - apiGroups: [quorate.dev]

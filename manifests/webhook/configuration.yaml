@@ -1,7 +1,7 @@
 # Written from manifests/chart/templates/webhook/configuration.yaml by manifests/render.sh: change it there.
 ---
 # The webhooks fail closed, but match only Quorate's own kinds and the objects that belong
-# to an Etcd. The one for Nodes fails open. Other objects are not affected. Deleting this object disables the webhooks.
+# to an Etcd or an ExternalEtcd. The one for Nodes fails open. Other objects are not affected. Deleting this object disables the webhooks.
 #
 # DELETE is matched only where a rule checks deletions, so that an unavailable webhook does
 # not block the deletion of a namespace.
@@ -54,7 +54,7 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [CREATE, UPDATE]
-    resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosetcdbackups, talosoperations]
+    resources: [etcds, etcdbackups, etcdoperations, externaletcds, externaletcdbackups, talosclusters, talosetcdbackups, talosoperations]
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]
     scope: Namespaced
@@ -64,7 +64,7 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [UPDATE]
-    resources: [etcds/status, etcdbackups/status, etcdoperations/status, externaletcdbackups/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+    resources: [etcds/status, etcdbackups/status, etcdoperations/status, externaletcds/status, externaletcdbackups/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]
     scope: Cluster
@@ -120,6 +120,68 @@ webhooks:
       name: quorate-webhook
       namespace: quorate-system
       path: /gate
+      port: 443
+# These webhooks protect the objects of ExternalEtcds. They match no request until the manager lists those objects in them.
+# Rolling updates, evictions and whatever only gets a warning pass while the webhook is down.
+- name: pods.external.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate/external
+      port: 443
+- name: objects.external.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate/external
+      port: 443
+- name: rollouts.external.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Ignore
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate/external
+      port: 443
+- name: evictions.external.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Ignore
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate/external
+      port: 443
+- name: warnings.external.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Ignore
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate/external/warn
       port: 443
 # This webhook gets the updates and deletions that the first one skips. It matches no request
 # until an AdmissionRule needs one, and the manager adds rules for that resource.

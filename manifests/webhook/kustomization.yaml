@@ -3,3 +3,4 @@ kind: Kustomization
 resources:
 - service.yaml
 - configuration.yaml
+- external.yaml

@@ -90,7 +90,7 @@ func TestRollingUpdateWithoutPDBWaitsForAnAdmittedDeletion(t *testing.T) {
 	l.mustChange(newGate(t), edits.Label("example.com/team"))
 	l.passFor(time.Minute)
 	isUnchanged()
-	l.wantStatus("Waiting to restart pod main-", "The deletion of PVC data-main-2 was admitted")
+	l.wantStatus("Waiting to restart pod main-", "The deletion of the PVC of main-2 was admitted")
 	l.wantNewVolumes()
 }
 

@@ -4,8 +4,8 @@ resource: externaletcdbackups
 action: warn
 operations: [CREATE, UPDATE]
 expression: |
-  oldSelf != null && oldSelf.spec.endpoints == self.spec.endpoints
-  || self.spec.endpoints.all(e, !e.matches(':238[01]$'))
+  oldSelf != null && oldSelf.spec.?endpoints == self.spec.?endpoints
+  || self.spec.?endpoints.orValue([]).all(e, !e.matches(':238[01]$'))
 message: >-
   spec.endpoints: etcd usually serves its peers on port 2380, and its metrics on 2381. Use the port for clients, which is usually 2379.
   (endpoints-client-port)

@@ -1,18 +1,31 @@
 id: member-needed
 doc: A voting member's pod, PVC or PersistentVolume can be deleted only if the other voting members keep quorum and the data.
 resources: [v1/pods, v1/persistentvolumeclaims, v1/persistentvolumes]
+protects: [etcds, externaletcds]
 operations: [DELETE]
 variables:
+# The status of an ExternalEtcd cannot prove that, because a member that is down may be unmatched.
 - name: isNoVoter
-  expression: variables.voters != [] && variables.targetVoters == []
+  expression: '!variables.isExternal && variables.voters != [] && variables.targetVoters == []'
 # An Etcd of one or two members can never spare a voter, so there it is enough that all others are available.
 - name: canRestart
   expression: |
-    live.etcd.spec.replicas <= 2
-    ? variables.available == variables.voters.size() - variables.targetVoters.size()
+    (variables.isExternal ? variables.canNeverSpareVoter : variables.replicas <= 2)
+    ? variables.available == variables.voterCount - variables.targetVoters.size()
     : variables.keepsQuorum && variables.keepsOwnMajority
 - name: looksDown
   expression: '!variables.risksData && !variables.targetNames.exists(name, name in variables.readyNames + variables.connectingNames)'
+- name: externalCause
+  expression: |
+    variables.isUnknown ? 'could lose data, because it has no quorum or its members are unknown'
+    : variables.risksData ? 'could lose data, because its other voters do not form a quorum without this member'
+    : 'would lose its quorum, because other voters are unhealthy, starting or being deleted'
+- name: externalMessage
+  expression: |
+    '%s is refused: %s %s.%s Wait until the ExternalEtcd is Ready, and disrupt one member at a time.'.format([
+      variables.refusedRequest, variables.etcdInMessage, variables.externalCause,
+      variables.risksData && !variables.isForVolume ? ' The data of this pod would not outlast it.' : ''])
+    + variables.reservationsOfOthers + variables.override + ' (member-needed)'
 expression: |
   !variables.hasCluster
   || variables.isNoVoter
@@ -20,13 +33,14 @@ expression: |
 message: >-
   Deleting this pod or volume is refused: the Etcd would lose quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
 messageExpression: |
+  variables.isExternal ? variables.externalMessage :
   (variables.isForVolume
-    ? '%s is refused: Etcd %s could lose data, because its other voters do not form a quorum without this member. You can replace one PVC at a time in a Ready Etcd with three or more members. To delete all data, delete the Etcd first.'
+    ? '%s is refused: %s could lose data, because its other voters do not form a quorum without this member. You can replace one PVC at a time in a Ready Etcd with three or more members. To delete all data, delete the Etcd first.'
     : oldSelf.metadata.name in variables.deletedPVCNames
-    ? '%s is refused: its Terminating PVC would be deleted with it, and Etcd %s still needs that data. See the status of the Etcd for the next step.'
+    ? '%s is refused: its Terminating PVC would be deleted with it, and %s still needs that data. See the status of the Etcd for the next step.'
     : variables.risksData
-    ? '%s is refused: its PersistentVolume was deleted and could not be mounted again, and Etcd %s still needs that data. See the status of the Etcd for the next step.'
-    : '%s is refused: Etcd %s would lose its quorum, because other voters are unhealthy or being deleted. Wait until the Etcd is Ready, and delete one pod at a time. To stop all members, set spec.replicas of the Etcd to 0.'
+    ? '%s is refused: its PersistentVolume was deleted and could not be mounted again, and %s still needs that data. See the status of the Etcd for the next step.'
+    : '%s is refused: %s would lose its quorum, because other voters are unhealthy or being deleted. Wait until the Etcd is Ready, and delete one pod at a time. To stop all members, set spec.replicas of the Etcd to 0.'
   ).format([variables.refusedRequest, variables.etcdInMessage])
   + variables.reservationsOfOthers
   + (variables.looksDown ? ' The pod is not ready, but the manager has just seen its member healthy.' + variables.override : '')

@@ -1,4 +1,5 @@
-# Who votes and who serves in the Etcd that a request concerns, for the rules of this folder and for the webhook's reservations.
+# Who votes and who serves in the Etcd or the ExternalEtcd that a request concerns, for the rules of this folder and for the
+# webhook's reservations.
 live:
   etcd:
     resource: etcds
@@ -9,36 +10,86 @@ live:
   pvcs:
     resource: v1/persistentvolumeclaims
     selector: *own
+  # For an ExternalEtcd, live.etcd is null, and the webhook finds the pods and the PVCs by its status.
+  external:
+    resource: externaletcds
+    name: etcdName
+    external: true
+  statefulSet:
+    resource: apps/v1/statefulsets
+    name: etcdName
+    external: true
 variables:
+- name: isExternal
+  expression: live.external != null
+- name: etcd
+  expression: 'variables.isExternal ? live.external : live.etcd'
+# The StatefulSet controller records a new revision only after it has deleted the first pod.
+- name: isRollingUpdate
+  expression: |
+    live.statefulSet != null
+    && live.statefulSet.metadata.?annotations[?'quorate.dev/skip-protection'] != optional.of('true')
+    && (live.statefulSet.metadata.?generation != live.statefulSet.?status.?observedGeneration
+      || live.statefulSet.status.?updateRevision != oldSelf.metadata.?labels[?'controller-revision-hash'])
+# Without credentials for each controller, the garbage collector has the same user name as the StatefulSet controller.
+# A match condition cannot see the annotations of an evicted pod or of a scaled StatefulSet.
+- name: isExempt
+  expression: |
+    oldSelf.metadata.?annotations[?'quorate.dev/skip-protection'] == optional.of('true')
+    || request.userInfo.username in ['system:kube-controller-manager', 'system:serviceaccount:kube-system:statefulset-controller']
+      && !variables.isRollingUpdate
+# An ExternalEtcd's volumes may have data, even if its members have never responded.
 - name: hasCluster
-  expression: live.etcd.?status.?clusterID.hasValue() && !has(live.etcd.metadata.deletionTimestamp)
+  expression: |
+    variables.isExternal
+    ? !variables.isExempt
+    : live.etcd.?status.?clusterID.hasValue() && !has(live.etcd.metadata.deletionTimestamp)
+- name: replicas
+  expression: 'variables.isExternal ? live.statefulSet.?spec.?replicas.orValue(0) : live.etcd.spec.replicas'
 # The API server deletes only the version of a pod that it has sent for review, and asks again if that has changed.
 - name: pods
   expression: |
     oldSelf.kind == 'Pod' ? live.pods.filter(p, p.metadata.name != oldSelf.metadata.name) + [oldSelf] : live.pods
 
-# The members. Only foreignVoters and members know how their pods and PVCs are named.
+# The members. Only the variables up to members know how their pods and PVCs are named.
 - name: voters
-  expression: live.etcd.status.?members.orValue([]).filter(m, m.role == 'voter')
+  expression: variables.etcd.status.?members.orValue([]).filter(m, m.role == 'voter')
 # The foreign voters of a shared cluster have no pod here, and may have the names of this Etcd's pods.
 - name: foreignVoters
   expression: |
     variables.voters.filter(m,
-      !m.name.matches('^' + live.etcd.metadata.name + '-[0-9]$')
-      || live.etcd.status.?foreignMembers.orValue([]).exists(f, f.id == m.id))
+      variables.isExternal
+      ? !has(m.pod)
+      : !m.name.matches('^' + live.etcd.metadata.name + '-[0-9]$')
+        || live.etcd.status.?foreignMembers.orValue([]).exists(f, f.id == m.id))
 - name: ownVoters
   expression: variables.voters.filter(m, !variables.foreignVoters.exists(f, f.id == m.id))
+# A chart's pod adds its own member as it starts, so each replica may vote before the status lists it.
+- name: voterCount
+  expression: |
+    variables.isExternal
+    ? [variables.voters.size(), variables.foreignVoters.size() + variables.replicas].max()
+    : variables.voters.size()
+- name: listedPodNames
+  expression: variables.ownVoters.map(v, v.?pod.orValue(v.name))
 - name: unlistedPodNames
-  expression: variables.pods.map(p, p.metadata.name).filter(name, !variables.ownVoters.exists(v, v.name == name))
-# Each own voter, and each pod that the status does not list as one. name is that of the pod. voter, pod and pvc may be missing.
+  expression: variables.pods.map(p, p.metadata.name).filter(name, !(name in variables.listedPodNames))
+- name: claimTemplates
+  expression: "variables.isExternal ? live.external.status.statefulSet.?claimTemplates.orValue([]) : ['data']"
+# Each own voter, and each pod that the status does not list as one. name is that of the pod. voter and pod may be missing.
 - name: members
   expression: |
-    (variables.ownVoters.map(v, v.name) + variables.unlistedPodNames).map(name, {
+    (variables.listedPodNames + variables.unlistedPodNames).map(name, {
       'name': dyn(name),
-      'pvcName': dyn('data-' + name),
-      ?'voter': variables.ownVoters.filter(v, v.name == name)[?0],
+      ?'voter': variables.ownVoters.filter(v, v.?pod.orValue(v.name) == name)[?0],
       ?'pod': variables.pods.filter(p, p.metadata.name == name)[?0],
-      ?'pvc': live.pvcs.filter(c, c.metadata.name == 'data-' + name)[?0]})
+      'pvcs': dyn(live.pvcs.filter(c, variables.claimTemplates.exists(t, c.metadata.name == t + '-' + name)))})
+# The pods that an ExternalEtcd's StatefulSet no longer wants. Kubernetes stops them one at a time.
+- name: condemnedNames
+  expression: |
+    variables.members.map(m, m.name).filter(name,
+      live.statefulSet != null
+      && [int(name.find('[0-9]+$')) - live.statefulSet.spec.?ordinals.?start.orValue(0)].exists(i, i < 0 || i >= variables.replicas))
 - name: healthyNames
   expression: variables.members.filter(m, has(m.voter) && m.voter.healthy).map(m, m.name)
 - name: reachesEtcd
@@ -51,14 +102,17 @@ variables:
   expression: |
     variables.members.filter(m, m.?pod.?status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True')).map(m, m.name)
 - name: deletedPVCNames
-  expression: variables.members.filter(m, m.?pvc.?metadata.?deletionTimestamp.hasValue()).map(m, m.name)
+  expression: variables.members.filter(m, m.pvcs.exists(c, has(c.metadata.deletionTimestamp))).map(m, m.name)
 - name: deletedVolumeNames
   expression: |
-    variables.members.filter(m, m.?voter.?volumeDeleted.orValue(false) || m.?pvc.?status.?phase == optional.of('Lost')).map(m, m.name)
+    variables.members.filter(m,
+      m.?voter.?volumeDeleted.orValue(false) || m.pvcs.exists(c, c.?status.?phase == optional.of('Lost'))).map(m, m.name)
+- name: isEphemeral
+  expression: live.external.?status.?statefulSet.?ephemeral.orValue(false)
 # A Terminating PVC goes with its pod, and a deleted volume cannot be attached again.
 - name: lastMountNames
   expression: |
-    variables.deletedPVCNames
+    (variables.isEphemeral ? variables.stayingNames : variables.deletedPVCNames)
     + variables.members.filter(m,
       m.name in variables.deletedVolumeNames && m.?pod.?status.?phase == optional.of('Running')).map(m, m.name)
 
@@ -74,7 +128,9 @@ variables:
 # and has 20 seconds to start doing so. A time far in the future counts as outdated, because it comes from a wrong clock.
 - name: isStatusConfirmed
   expression: |
-    [?live.etcd.status.?membersCheckedAt].exists(at, timestamp(at) > now - duration('1m') && timestamp(at) < now + duration('1m'))
+    [?variables.etcd.status.?membersCheckedAt].exists(at, timestamp(at) > now - duration('1m') && timestamp(at) < now + duration('1m'))
+- name: isUnknown
+  expression: variables.isExternal && !variables.isStatusConfirmed
 - name: seenHealthyNames
   expression: |
     variables.members.filter(m,
@@ -107,13 +163,20 @@ variables:
     !variables.reachesEtcd && variables.readyNames.all(name, name in variables.silentNames) && variables.hasWitness
     ? variables.readyBeforeOutageNames
     : []
-# Without a quorum no pod is ready, so a connecting member serves only beside a ready one.
+# A chart's pod may have no probe, so only the status says who serves. If that is unknown, the cluster may be broken, and a restart
+# must be possible. A confirmed status without a healthy member may be only an election.
+- name: externalServingNames
+  expression: |
+    variables.listedPodNames.filter(name, variables.isStatusConfirmed && (name in variables.healthyNames || !variables.reachesEtcd))
+# Without a quorum no pod of an Etcd is ready, so a connecting member serves only beside a ready one.
 - name: servingNames
   expression: |
     variables.stayingNames.filter(name,
-      name in variables.readyNames && !(name in variables.deadNames)
-      || name in variables.connectingNames && variables.readyNames != []
-      || name in variables.seenHealthyNames)
+      variables.isExternal
+      ? name in variables.externalServingNames
+      : name in variables.readyNames && !(name in variables.deadNames)
+        || name in variables.connectingNames && variables.readyNames != []
+        || name in variables.seenHealthyNames)
 # A manager that is cut off sees no foreign voter either, so all of those may be serving.
 - name: isQuorumLost
   expression: variables.servingNames.size() + variables.foreignVoters.size() <= variables.voters.size() / 2
@@ -140,15 +203,29 @@ variables:
     variables.tolerationsOnNode.filter(m,
       variables.isNodeDeleted || m.ofTaints.exists(tolerations, tolerations == [] || tolerations.exists(t, has(t.tolerationSeconds)))
     ).map(m, m.name)
+- name: deletesPVCs
+  expression: self.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled == optional.of('Delete')
+# A changed retention policy also applies to the pods that are still stopping.
+- name: namesStoppedByScale
+  expression: |
+    variables.members.map(m, m.name).filter(name,
+      [int(name.find('[0-9]+$')) - self.spec.?ordinals.?start.orValue(0)].exists(i, i < 0 || i >= self.spec.replicas)
+      && (!(name in variables.condemnedNames)
+        || variables.deletesPVCs && oldSelf.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled != optional.of('Delete')))
+- name: namesStoppedIndirectly
+  expression: "oldSelf.kind == 'Node' ? variables.namesStoppedByNode : variables.namesStoppedByScale"
 - name: isForVolume
   expression: oldSelf.kind in ['PersistentVolumeClaim', 'PersistentVolume']
+- name: requestedPVCs
+  expression: |
+    live.pvcs.filter(c, (oldSelf.kind == 'PersistentVolume' ? c.?spec.?volumeName.orValue('') : c.metadata.name) == oldSelf.metadata.name)
 - name: targets
   expression: |
     variables.members.filter(m,
-      oldSelf.kind == 'Pod' ? m.name == oldSelf.metadata.name
-      : oldSelf.kind == 'PersistentVolumeClaim' ? m.pvcName == oldSelf.metadata.name
-      : oldSelf.kind == 'PersistentVolume' ? m.?pvc.?spec.?volumeName == optional.of(oldSelf.metadata.name)
-      : m.name in variables.namesStoppedByNode)
+      oldSelf.kind == 'Pod' ? m.name == oldSelf.metadata.name && !(m.name in variables.condemnedNames)
+      : oldSelf.kind == 'PersistentVolumeClaim' ? variables.claimTemplates.exists(t, oldSelf.metadata.name == t + '-' + m.name)
+      : oldSelf.kind == 'PersistentVolume' ? m.pvcs.exists(c, c in variables.requestedPVCs)
+      : m.name in variables.namesStoppedIndirectly)
 - name: targetNames
   expression: variables.targets.map(m, m.name)
 - name: targetVoters
@@ -163,16 +240,24 @@ variables:
 - name: disrupted
   expression: 'variables.targets.filter(m, variables.isForVolume ? variables.risksData : m.name in variables.servingNames)'
 
-# What remains. An unready pod is never counted on, because it can be evicted without a reservation.
+# What remains. A chart's new pod may be ready long before its member has started, so the status has to be about that very pod.
+- name: unconfirmedNames
+  expression: |
+    variables.members.filter(m,
+      variables.isUnknown || variables.isExternal && m.?voter.?podUID != m.?pod.?metadata.?uid).map(m, m.name)
+- name: excludedNames
+  expression: |
+    variables.targetNames + variables.condemnedNames + variables.unconfirmedNames + variables.deletedPVCNames + variables.deletedVolumeNames
+# An unready pod is never counted on, because it can be evicted without a reservation.
 - name: remainingNames
   expression: |
     variables.members.filter(m,
-      !(m.name in variables.targetNames)
+      !(m.name in variables.excludedNames)
       && m.name in variables.stayingNames && m.name in variables.readyNames
-      && has(m.pvc) && !(m.name in variables.deletedPVCNames + variables.deletedVolumeNames)
+      && m.pvcs.size() == variables.claimTemplates.size()
       && !reservations.exists(r, r.member == m.name)).map(m, m.name)
 - name: removedIDs
-  expression: live.etcd.status.?removedMembers.orValue([]).map(r, r.id)
+  expression: variables.etcd.status.?removedMembers.orValue([]).map(r, r.id)
 # The status can lag behind the pods, so it only ever makes another voter unavailable. If it reports nobody as
 # healthy, the manager may be unable to reach etcd, and a restart is judged by the pods alone.
 - name: availableOwn
@@ -182,14 +267,15 @@ variables:
       && (m.voter.healthy || !variables.reachesEtcd && !variables.risksData)
       && !(m.voter.id in variables.removedIDs)).size()
 - name: available
-  expression: variables.availableOwn + variables.foreignVoters.filter(m, m.healthy && !(m.id in variables.removedIDs)).size()
+  expression: |
+    variables.availableOwn + variables.foreignVoters.filter(m, m.healthy && !(m.id in variables.removedIDs) && !variables.isUnknown).size()
 - name: keepsQuorum
-  expression: variables.available > variables.voters.size() / 2
+  expression: variables.available > variables.voterCount / 2
 # The other side of a shared cluster counts on that majority, as guard.OwnVotersNeeded does for the PDB.
 - name: keepsOwnMajority
-  expression: variables.availableOwn > variables.ownVoters.size() / 2
+  expression: variables.isExternal || variables.availableOwn > variables.ownVoters.size() / 2
 - name: canNeverSpareVoter
-  expression: live.etcd.spec.replicas <= 2 && variables.voters.size() <= 2
+  expression: variables.replicas <= 2 && variables.voterCount <= 2
 # Whoever repairs a lost quorum has to get rid of Nodes, and one or two members must not pin theirs for ever.
 - name: holdsNodes
   expression: '!variables.isQuorumLost && !variables.canNeverSpareVoter'
@@ -215,7 +301,8 @@ variables:
         && variables.newNames.all(name, optional.of(name) in variables.removedNames))
 - name: keepsLargerQuorum
   expression: |
-    live.etcd.spec.replicas < 3
+    variables.isExternal
+    || live.etcd.spec.replicas < 3
     || variables.listsEveryVoter
     || variables.newNames == []
     || !variables.disrupted.exists(m, has(m.voter) || m.name in variables.newNames)
@@ -263,9 +350,13 @@ variables:
       oldSelf.kind == 'Node' && !variables.isNodeDeleted ? 'Tainting Node'
       : 'Deleting ' + {'Pod': 'pod', 'PersistentVolumeClaim': 'PVC'}[?oldSelf.kind].orValue(oldSelf.kind),
       oldSelf.metadata.name])
+- name: etcdKind
+  expression: "variables.isExternal ? 'ExternalEtcd' : 'Etcd'"
 # A Node has no namespace that would tell which Etcd is meant.
 - name: etcdInMessage
-  expression: "(has(oldSelf.metadata.namespace) ? '' : live.etcd.metadata.namespace + '/') + live.etcd.metadata.name"
+  expression: |
+    variables.etcdKind + ' '
+    + (has(oldSelf.metadata.namespace) ? '' : variables.etcd.metadata.namespace + '/') + variables.etcd.metadata.name
 - name: reservationsOfOthers
   expression: reservations.filter(r, !(r.member in variables.targetNames)).map(r, ' ' + r.description).join('')
 - name: override
@@ -275,23 +366,27 @@ variables:
 
 # The webhook reads etcdUID, presentUIDs and disruptions, and reserves the disruptions of a request that the rules admit.
 - name: etcdUID
-  expression: live.etcd.metadata.uid
+  expression: variables.etcd.metadata.uid
 # A reservation ends once its object is no longer among these.
 - name: presentUIDs
   expression: (live.pods + live.pvcs).filter(o, !has(o.metadata.deletionTimestamp)).map(o, o.metadata.uid)
-# A Node's pod is reserved even if it is down, because it may come up before Kubernetes deletes it.
-- name: disruptionsByNode
+# The pod of a Node or of a StatefulSet is reserved even if it is down, because it may come up before Kubernetes deletes it.
+- name: indirectDisruptions
   expression: |
     variables.targets.filter(m, variables.holdsNodes && m.name in variables.stayingNames)
       .map(m, {'member': m.name, 'uid': m.pod.metadata.uid})
+# The same holds for a chart's pod, whose member may be up before the status says so.
+- name: deletedMembers
+  expression: |
+    variables.isExternal && !variables.isUnknown && !variables.isForVolume ? variables.targets : variables.disrupted
 # A forged review reserves nothing without the UID of a live object.
 - name: disruptionsByDeletion
   expression: |
-    variables.disrupted
+    variables.deletedMembers
       .map(m, {'member': m.name, 'uid':
-        (variables.isForVolume ? m.?pvc : live.pods.filter(p, p.metadata.name == m.name)[?0]).?metadata.?uid.orValue('')})
+        (variables.isForVolume ? variables.requestedPVCs : live.pods.filter(p, p.metadata.name == m.name))[?0].?metadata.?uid.orValue('')})
       .filter(d, d.uid in variables.presentUIDs && (oldSelf.kind == 'PersistentVolume' || d.uid == oldSelf.metadata.uid))
 - name: disruptions
   expression: |
     !variables.hasCluster || variables.canNeverSpareVoter ? []
-    : oldSelf.kind == 'Node' ? variables.disruptionsByNode : variables.disruptionsByDeletion
+    : oldSelf.kind in ['Node', 'StatefulSet'] ? variables.indirectDisruptions : variables.disruptionsByDeletion

@@ -2,6 +2,7 @@ id: memory-limit-kept
 doc: Resizing a member's pod in place cannot lower or add a memory limit.
 resource: v1/pods
 subresources: [resize]
+protects: [etcds, externaletcds]
 operations: [UPDATE]
 variables:
 - name: containers
@@ -21,7 +22,7 @@ variables:
 expression: |
   variables.keepsContainerLimits && variables.keepsPodLimit
 message: >-
-  Lowering or adding a memory limit of an etcd member's pod is refused: the member could be killed without a quorum check. Set spec.pod.resources of the Etcd instead. (memory-limit-kept)
+  Lowering or adding a memory limit of an etcd member's pod is refused: the member could be killed without a quorum check. Set spec.pod.resources of the Etcd, or update the StatefulSet of an ExternalEtcd. (memory-limit-kept)
 reason: FieldValueForbidden
 fieldPath: .spec
 layers: [webhook, vap]

@@ -8,7 +8,7 @@ message: >-
   Deleting this pod or volume is refused: a new member may vote already, and the larger cluster would lose its quorum.
   Wait until the Etcd is Ready, and delete one member at a time. (new-voter-needed)
 messageExpression: |
-  '%s is refused: %s may vote already, and Etcd %s would lose the quorum of the larger cluster.'.format([
+  '%s is refused: %s may vote already, and %s would lose the quorum of the larger cluster.'.format([
     variables.refusedRequest, variables.newNames.join(' and '), variables.etcdInMessage])
   + ' Wait until the Etcd is Ready, and delete one member at a time.'
   + variables.reservationsOfOthers + ' (new-voter-needed)'

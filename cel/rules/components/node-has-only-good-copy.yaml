@@ -7,7 +7,7 @@ expression: |
 message: >-
   Deleting or tainting this Node is refused: the members of an Etcd have different data, and one on this Node may have the only good copy. Choose the data to keep with a command from the status of the Etcd. (node-has-only-good-copy)
 messageExpression: |
-  '%s is refused: the members of Etcd %s have different data, and one on this Node may have the only good copy.'.format([
+  '%s is refused: the members of %s have different data, and one on this Node may have the only good copy.'.format([
     variables.refusedRequest, variables.etcdInMessage])
   + variables.howToEndDispute + variables.override + ' (node-has-only-good-copy)'
 reason: FieldValueForbidden

@@ -1,6 +1,7 @@
 id: node-stops-small-etcd
 doc: Warns that a Node's deletion or a NoExecute taint stops an Etcd of one or two members.
 resource: v1/nodes
+protects: [etcds, externaletcds]
 operations: [UPDATE, DELETE]
 action: warn
 expression: |
@@ -8,9 +9,11 @@ expression: |
 message: >-
   An Etcd on this Node cannot spare a member, and is unavailable until its pod runs again. (node-stops-small-etcd)
 messageExpression: |
-  'Kubernetes will stop %s. Etcd %s cannot spare a member, and is unavailable until all its pods run again.'.format([
+  'Kubernetes will stop %s. %s cannot spare a member, and is unavailable until all its pods run again.'.format([
     variables.targetNames.join(' and '), variables.etcdInMessage])
-  + (variables.risksData ? ' Its volume was deleted, so the member may not start again. See the status of the Etcd.' : '')
+  + (!variables.risksData ? ''
+    : variables.isEphemeral ? ' It has no persistent volume, so the member will lose its data.'
+    : ' Its volume was deleted, so the member may not start again. See the status of the %s.'.format([variables.etcdKind]))
   + ' (node-stops-small-etcd)'
 reason: FieldValueInvalid
 fieldPath: .metadata.name

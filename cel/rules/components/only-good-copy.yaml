@@ -7,7 +7,7 @@ expression: |
 message: >-
   Deleting this pod or PVC is refused: the members have different data, and this one may have the only good copy. Choose the data to keep with a command from the status of the Etcd. (only-good-copy)
 messageExpression: |
-  '%s is refused: the members of Etcd %s have different data, and this one may have the only good copy.'.format([
+  '%s is refused: the members of %s have different data, and this one may have the only good copy.'.format([
     variables.refusedRequest, variables.etcdInMessage])
   + variables.howToEndDispute + ' (only-good-copy)'
 reason: FieldValueForbidden

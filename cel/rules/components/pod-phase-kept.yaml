@@ -2,6 +2,7 @@ id: pod-phase-kept
 doc: Only Kubernetes can report that a member's pod has ended.
 resource: v1/pods
 subresources: [status]
+protects: [etcds, externaletcds]
 operations: [UPDATE]
 # A kubelet corrects the rest of a status, but the StatefulSet controller deletes such a pod first, and no rule applies to it.
 expression: |
@@ -13,5 +14,5 @@ message: >-
   Delete or evict the pod instead. (pod-phase-kept)
 reason: FieldValueForbidden
 fieldPath: .status.phase
-layers: [vap]
+layers: [webhook, vap]
 binds: all-but-controller

@@ -1,10 +1,11 @@
-# The rules for the objects that an Etcd is made of. The chart's value componentProtection sets
+# The rules for the objects that an Etcd or an ExternalEtcd is made of. The chart's value componentProtection sets
 # them to Deny, Warn or Off, which is why they have a folder of their own.
 group: quorate.dev
 crds: [../../../manifests/crd/*.yaml]
 controller: system:serviceaccount:quorate-system:quorate-controller
 shared: members.yaml
 # The API server evaluates all of this itself, so it holds while the manager is down.
+# An ExternalEtcd's objects have no labels of ours. They are matched by name, with the same conditions.
 match:
   labels:
     app.kubernetes.io/name: etcd

@@ -1,6 +1,7 @@
 id: pvc-finalizer-kept
 doc: The kubernetes.io/pvc-protection finalizer cannot be removed from a member's PVC.
 resource: v1/persistentvolumeclaims
+protects: [etcds, externaletcds]
 operations: [UPDATE]
 expression: |
   !('kubernetes.io/pvc-protection' in oldSelf.metadata.?finalizers.orValue([]))

@@ -1,6 +1,7 @@
 id: pvc-owner-not-added
 doc: A member's PVC cannot be given an owner.
 resource: v1/persistentvolumeclaims
+protects: [etcds, externaletcds]
 operations: [UPDATE]
 # The garbage collector is exempt from member-needed, and deletes a PVC once its owners are gone.
 # The PVC's own Etcd is no exception, because an owner with a wrong UID counts as gone.

@@ -1,6 +1,7 @@
 id: volume-kept
 doc: A member's PersistentVolume keeps its claim, its label and its finalizer, and cannot be given an owner.
 resource: v1/persistentvolumes
+protects: [etcds, externaletcds]
 operations: [UPDATE]
 variables:
 - name: keepsClaim

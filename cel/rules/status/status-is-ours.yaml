@@ -1,6 +1,6 @@
 id: status-is-ours
-doc: Only the controller can write the status of an Etcd or of a backup.
-resources: [etcds, etcdbackups, externaletcdbackups, talosetcdbackups]
+doc: Only the controller can write the status of an Etcd, an ExternalEtcd or a backup.
+resources: [etcds, etcdbackups, externaletcds, externaletcdbackups, talosetcdbackups]
 subresources: [status]
 operations: [UPDATE]
 expression: |

@@ -29,3 +29,4 @@ cases:
 - {name: an EtcdBackup, resource: etcdbackups, old: {status: {observedGeneration: 1}}, patch: {status: null}, expect: deny}
 - {name: an ExternalEtcdBackup, resource: externaletcdbackups, old: {status: {observedGeneration: 1}}, patch: {status: null}, expect: deny}
 - {name: a TalosEtcdBackup, resource: talosetcdbackups, old: {status: {observedGeneration: 1}}, patch: {status: null}, expect: deny}
+- {name: an ExternalEtcd, resource: externaletcds, old: {status: {observedGeneration: 1}}, patch: {status: null}, expect: deny}

@@ -20,12 +20,15 @@ import (
 // NodeWebhook fails open, because no request for a Node may depend on a pod.
 const NodeWebhook = "nodes.components.quorate.dev"
 
+// VolumeWebhook is left out where a platform refuses webhooks for cluster-scoped resources.
+const VolumeWebhook = "volumes.components.quorate.dev"
+
 // targets has the requests that each webhook judges, by the webhook's name.
 var targets = map[string]generate.WebhookTarget{
-	"components.quorate.dev":         {},
-	"scale.components.quorate.dev":   {IsScale: true},
-	"volumes.components.quorate.dev": {Resource: "v1/persistentvolumes"},
-	NodeWebhook:                      {Resource: "v1/nodes"},
+	"components.quorate.dev":       {},
+	"scale.components.quorate.dev": {IsScale: true},
+	VolumeWebhook:                  {Resource: "v1/persistentvolumes"},
+	NodeWebhook:                    {Resource: "v1/nodes"},
 }
 
 // IsWebhook reports whether a webhook is one of those for components.
@@ -34,7 +37,7 @@ func IsWebhook(w admissionregistrationv1.ValidatingWebhook) bool {
 	return ok
 }
 
-// Load returns the rules that this binary carries.
+// Load returns the rules that this binary carries, for the objects of both Etcds and ExternalEtcds.
 func Load() (*cel.Catalogue, error) {
 	catalogue, err := cel.Load(rules.FS, rules.Components)
 	if err != nil {
@@ -54,7 +57,7 @@ func LoadMatches(controller string) (Matches, error) {
 	}
 	matches := Matches{}
 	for name, target := range targets {
-		if matches[name], err = generate.BuiltInWebhookMatch(catalogue, target, controller); err != nil {
+		if matches[name], err = generate.BuiltInWebhookMatch(catalogue.ForObjectsOf(false), target, controller); err != nil {
 			return nil, fmt.Errorf("build the match conditions of webhook %s: %w", name, err)
 		}
 	}

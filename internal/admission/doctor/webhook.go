@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/internal/admission/components"
+	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/internal/admission/userrules"
 )
 
@@ -25,7 +26,9 @@ const reinstall = "Install the configuration of this version: kubectl apply -k m
 func (c Config) webhook(ctx context.Context) (*admissionregistrationv1.ValidatingWebhookConfiguration, *Finding) {
 	configuration, problem := c.configuration(ctx)
 	if problem == nil {
-		configuration.Webhooks = slices.DeleteFunc(slices.DeleteFunc(configuration.Webhooks, components.IsWebhook), userrules.IsWebhook)
+		configuration.Webhooks = slices.DeleteFunc(configuration.Webhooks, func(w admissionregistrationv1.ValidatingWebhook) bool {
+			return components.IsWebhook(w) || external.IsWebhook(w) || userrules.IsWebhook(w)
+		})
 	}
 	return configuration, problem
 }

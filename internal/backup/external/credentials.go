@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/plaintext"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/login"
 )
 
@@ -45,6 +46,12 @@ func (c Credentials) current() (certificates, error) {
 		return c.files.load()
 	}
 	return c.certificates, nil
+}
+
+// Options returns the options for a connection to one URL.
+func (c Credentials) Options(url string) etcd.Options {
+	current, _ := c.current() // ExpiryProblem reports the error.
+	return etcd.Options{Endpoints: []string{url}, TLS: current.tls, Login: c.login}
 }
 
 // settingNames are the parts of a message that differ between an ExternalEtcdBackup and the command.

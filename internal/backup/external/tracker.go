@@ -109,10 +109,7 @@ func (s tracked) outline() string {
 	return fmt.Sprint(s.history.id, s.memberURLs, s.confirmed, s.failure == nil, s.strangers, s.silent, s.hasLeftEndpoints, s.isCorrupt)
 }
 
-func (s tracked) options(url string) etcd.Options {
-	current, _ := s.credentials.current() // ExpiryProblem reports the error.
-	return etcd.Options{Endpoints: []string{url}, TLS: current.tls, Login: s.credentials.login}
-}
+func (s tracked) options(url string) etcd.Options { return s.credentials.Options(url) }
 
 // after returns the state after a survey. known is the history as it was before the first request.
 func (s tracked) after(all []response, known history, newID string, now time.Time) tracked {

@@ -16,7 +16,7 @@ import (
 // reason identifies. Any other condition is about one problem, which its type identifies.
 var summaries = []string{
 	v1alpha1.ConditionQuorate, v1alpha1.ConditionReady, v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling,
-	v1alpha1.ConditionRemoval, v1alpha1.ConditionRecording, v1alpha1.ConditionRestoreReady,
+	v1alpha1.ConditionRemoval, v1alpha1.ConditionRecording, v1alpha1.ConditionRestoreReady, v1alpha1.ConditionProtected,
 }
 
 // workReasons are the reasons of the conditions that are False because of requested work.

@@ -29,6 +29,10 @@ spec:
     message: Quorate ignores this object, because its controller is disabled. Set the chart value controllers.{{ $kind }} to true.
   {{- end }}
   {{- end }}
+  {{- if not $etcd }}
+  - expression: request.resource.resource != 'externaletcds'
+    message: Quorate ignores this object, because its controller is disabled. Set the chart value controllers.etcd to true.
+  {{- end }}
   {{- if not (or $etcd $talos) }}
   - expression: request.resource.resource != 'externaletcdbackups'
     message: Quorate ignores this object, because all controllers are disabled. Enable one, or set the chart value externalBackupsOnly.

@@ -39,6 +39,8 @@ var granted = map[string]string{
 	"talosoperations/status.quorate.dev":  "get patch update",
 	"etcds/scale.quorate.dev":             "get patch update",
 
+	"externaletcds.quorate.dev":              "get list watch",
+	"externaletcds/status.quorate.dev":       "patch",
 	"externaletcdbackups.quorate.dev":        "get list patch update watch",
 	"externaletcdbackups/status.quorate.dev": "get patch update",
 
@@ -80,6 +82,7 @@ var granted = map[string]string{
 	"customresourcedefinitions.apiextensions.k8s.io/etcdbackups.quorate.dev":         "get",
 	"customresourcedefinitions.apiextensions.k8s.io/etcdoperations.quorate.dev":      "get",
 	"customresourcedefinitions.apiextensions.k8s.io/talosoperations.quorate.dev":     "get",
+	"customresourcedefinitions.apiextensions.k8s.io/externaletcds.quorate.dev":       "get",
 	"customresourcedefinitions.apiextensions.k8s.io/externaletcdbackups.quorate.dev": "get",
 
 	// It keeps the controller's name in them true, wherever it is installed, and renews what
@@ -93,6 +96,7 @@ var granted = map[string]string{
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosmachines-status-for-users":       "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosoperations-for-users":            "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-etcdbackups-status-for-users":         "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-externaletcds-status-for-users":       "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-externaletcdbackups-status-for-users": "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosetcdbackups-status-for-users":    "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-etcdoperations-for-users":             "get patch",

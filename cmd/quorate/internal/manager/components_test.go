@@ -52,7 +52,7 @@ func TestComponentWebhooksWaitForTheLastOldManager(t *testing.T) {
 	if err := kube.CoreV1().Pods(o.Namespace).Delete(t.Context(), "old", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := ruleCounts(), [3]int{0, 8, 1}; got != want {
+	if got, want := ruleCounts(), [3]int{0, 9, 1}; got != want {
 		t.Errorf("the webhooks have %v rules, want %v", got, want)
 	}
 	kube.ClearActions()

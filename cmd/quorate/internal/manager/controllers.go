@@ -36,6 +36,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/cluster"
 	"github.com/quorate/quorate/reconcilers/etcd"
+	"github.com/quorate/quorate/reconcilers/external"
 	"github.com/quorate/quorate/reconcilers/machine"
 )
 
@@ -50,6 +51,8 @@ type controllers struct {
 	metrics     *etcd.Metrics
 	// clusterMetrics are of TalosClusters.
 	clusterMetrics *cluster.Metrics
+	// externalMetrics are of ExternalEtcds.
+	externalMetrics *external.Metrics
 	// backupMetrics are of all kinds of backups; backups follows them in this term.
 	backupMetrics *backup.Metrics
 	backups       *backup.Reconciler
@@ -93,9 +96,13 @@ func newControllers(o Options, engine *cel.Engine, registry prometheus.Registere
 	if err != nil {
 		return nil, err
 	}
+	externalMetrics, err := external.NewMetrics(termMetrics)
+	if err != nil {
+		return nil, err
+	}
 	return &controllers{
 		options: o, termMetrics: termMetrics, metrics: metrics, clusterMetrics: clusterMetrics, backupMetrics: backupMetrics,
-		engine: engine, restores: jobs, delayer: newShutdownDelayer(o, jobs), on: !o.GateOnly,
+		externalMetrics: externalMetrics, engine: engine, restores: jobs, delayer: newShutdownDelayer(o, jobs), on: !o.GateOnly,
 	}, nil
 }
 
@@ -166,6 +173,13 @@ func (c *controllers) once(ctx context.Context) error {
 	setups := []func(term) error{c.snapshots}
 	if !c.options.DisableEtcd {
 		setups = slices.Insert(setups, 0, c.etcds)
+		isServed, err := c.readsKinds(ctx, t.live, "external clusters are not protected because ExternalEtcds", &v1alpha1.ExternalEtcdList{})
+		if err != nil {
+			return err
+		}
+		if isServed {
+			setups = append(setups, c.externalEtcds)
+		}
 	}
 	if !c.options.DisableTalos {
 		setups = append(setups, c.talosClusters, c.talosOperations)
@@ -299,6 +313,14 @@ func (c *controllers) etcds(m term) error {
 		c.members.Worker = &snapshot.Worker{}
 	}
 	return c.members.Setup(m.Manager)
+}
+
+func (c *controllers) externalEtcds(m term) error {
+	r := &external.Reconciler{
+		Client: strictStatus{m.GetClient()}, Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Log: c.options.Log.WithName("externaletcd"), Metrics: c.externalMetrics,
+	}
+	return r.Setup(m.Manager, c.options.Configuration, c.options.Identity())
 }
 
 // snapshots sets up what follows all kinds of backups. What it reads back of a snapshot

@@ -88,7 +88,7 @@ func (b *driftBench) events(t *testing.T) []eventsv1.Event {
 func (b *driftBench) gauge(t *testing.T, etcds string) {
 	t.Helper()
 	want := "# HELP quorate_rule_drift 1 if the rules in the installed CRD differ from those of this Quorate version, otherwise 0.\n# TYPE quorate_rule_drift gauge\n"
-	for _, crd := range []string{"admissionrules", "etcdbackups", "etcdoperations", "etcds", "externaletcdbackups", "talosclusters", "talosetcdbackups", "talosmachines", "talosoperations"} {
+	for _, crd := range []string{"admissionrules", "etcdbackups", "etcdoperations", "etcds", "externaletcdbackups", "externaletcds", "talosclusters", "talosetcdbackups", "talosmachines", "talosoperations"} {
 		value := "0"
 		if crd == "etcds" {
 			value = etcds

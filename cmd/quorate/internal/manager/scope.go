@@ -54,7 +54,7 @@ type scopedReader struct {
 func (r scopedReader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	var disabled bool
 	switch list.(type) {
-	case *v1alpha1.EtcdList, *v1alpha1.EtcdBackupList, *v1alpha1.EtcdOperationList:
+	case *v1alpha1.EtcdList, *v1alpha1.EtcdBackupList, *v1alpha1.EtcdOperationList, *v1alpha1.ExternalEtcdList:
 		disabled = r.options.DisableEtcd
 	case *v1alpha1.TalosEtcdBackupList:
 		disabled = r.options.DisableTalos

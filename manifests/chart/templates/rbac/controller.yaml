@@ -7,6 +7,13 @@
 - apiGroups: [quorate.dev]
   resources: [etcds/status, etcdbackups/status, etcdoperations/status, etcds/scale]
   verbs: [get, update, patch]
+# Report the members of clusters that Quorate does not run.
+- apiGroups: [quorate.dev]
+  resources: [externaletcds]
+  verbs: [get, list, watch]
+- apiGroups: [quorate.dev]
+  resources: [externaletcds/status]
+  verbs: [patch]
 {{- end }}
 {{- if include "quorate.runs" (list . "talos") }}
 # Reconcile Talos clusters, with their machines, backups and operations.
@@ -46,7 +53,7 @@
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
-# Set the CA bundle, and the rules for components and AdmissionRules, in Quorate's own webhook configuration.
+# Set the CA bundle, and the rules for components, ExternalEtcds and AdmissionRules, in Quorate's own webhook configuration.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [quorate-gate]
@@ -68,6 +75,7 @@
   - quorate-etcds-for-users
   - quorate-etcds-status-for-users
   - quorate-externaletcdbackups-status-for-users
+  - quorate-externaletcds-status-for-users
   - quorate-talosclusters-status-for-users
   - quorate-talosetcdbackups-status-for-users
   - quorate-talosmachines-for-users
@@ -93,6 +101,7 @@
   - etcds.quorate.dev
   - etcdbackups.quorate.dev
   - etcdoperations.quorate.dev
+  - externaletcds.quorate.dev
   - externaletcdbackups.quorate.dev
   - talosclusters.quorate.dev
   - talosmachines.quorate.dev

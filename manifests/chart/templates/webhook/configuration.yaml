@@ -1,6 +1,6 @@
 {{- if not .Values.externalBackupsOnly -}}
 # The webhooks fail closed, but match only Quorate's own kinds and the objects that belong
-# to an Etcd. The one for Nodes fails open. Other objects are not affected. Deleting this object disables the webhooks.
+# to an Etcd or an ExternalEtcd. The one for Nodes fails open. Other objects are not affected. Deleting this object disables the webhooks.
 #
 # DELETE is matched only where a rule checks deletions, so that an unavailable webhook does
 # not block the deletion of a namespace.
@@ -45,7 +45,7 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [CREATE, UPDATE]
-    resources: [etcds, etcdbackups, etcdoperations, externaletcdbackups, talosclusters, talosetcdbackups, talosoperations]
+    resources: [etcds, etcdbackups, etcdoperations, externaletcds, externaletcdbackups, talosclusters, talosetcdbackups, talosoperations]
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]
     scope: Namespaced
@@ -55,7 +55,7 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [UPDATE]
-    resources: [etcds/status, etcdbackups/status, etcdoperations/status, externaletcdbackups/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+    resources: [etcds/status, etcdbackups/status, etcdoperations/status, externaletcds/status, externaletcdbackups/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]
     scope: Cluster
@@ -89,6 +89,22 @@ webhooks:
       name: quorate-webhook
       namespace: {{ $.Release.Namespace }}
       path: {{ ternary "/gate/warn" "/gate" $warn }}
+      port: 443
+{{- end }}
+# These webhooks protect the objects of ExternalEtcds. They match no request until the manager lists those objects in them.
+# Rolling updates, evictions and whatever only gets a warning pass while the webhook is down.
+{{- range ternary (list "warnings") (list "pods" "objects" "rollouts" "evictions" "warnings") $warn }}
+- name: {{ . }}.external.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: {{ ternary "Fail" "Ignore" (has . (list "pods" "objects")) }}
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: {{ $.Release.Namespace }}
+      path: /gate/external{{ ternary "/warn" "" (eq . "warnings") }}
       port: 443
 {{- end }}
 {{- end }}

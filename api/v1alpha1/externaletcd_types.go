@@ -1,0 +1,217 @@
+package v1alpha1
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// ExternalEtcd protects an etcd cluster that Quorate does not run, such as that
+// of a Helm chart. Admission refuses the requests for its pods, volumes,
+// StatefulSet and Nodes that would lose the quorum or data. Quorate changes
+// neither etcd nor those objects. Deleting the ExternalEtcd ends the protection.
+//
+// +kubebuilder:object:root=true
+// +kubebuilder:resource:path=externaletcds,singular=externaletcd,shortName=xe,categories=quorate,scope=Namespaced
+// +kubebuilder:subresource:status
+// +kubebuilder:printcolumn:name="Action",type=string,JSONPath=`.spec.action`,description="What happens to a dangerous request"
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the cluster is protected and all members are healthy"
+// +kubebuilder:printcolumn:name="Quorate",type=string,JSONPath=`.status.conditions[?(@.type=="Quorate")].status`,description="Whether etcd has a quorum"
+// +kubebuilder:printcolumn:name="Protected",type=string,JSONPath=`.status.conditions[?(@.type=="Protected")].status`,description="Whether admission checks the requests for the cluster's objects"
+// +kubebuilder:printcolumn:name="Message",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
+// +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
+type ExternalEtcd struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	// spec says which cluster to protect.
+	// +required
+	Spec ExternalEtcdSpec `json:"spec"`
+
+	// status is the observed state of the cluster. Read-only.
+	// +optional
+	// +kubebuilder:default={"observedGeneration":-1}
+	Status ExternalEtcdStatus `json:"status,omitzero"`
+}
+
+// ExternalEtcdAction says what happens to a dangerous request.
+// +kubebuilder:validation:Enum=Deny;Warn
+type ExternalEtcdAction string
+
+// The actions of an ExternalEtcd.
+const (
+	// ExternalDeny refuses the request.
+	ExternalDeny ExternalEtcdAction = "Deny"
+	// ExternalWarn admits the request with a warning, and records it.
+	ExternalWarn ExternalEtcdAction = "Warn"
+)
+
+// ExternalEtcdSpec says which cluster an ExternalEtcd protects.
+type ExternalEtcdSpec struct {
+	// statefulSetRef names the StatefulSet whose pods are the etcd members.
+	// Immutable.
+	// +required
+	StatefulSetRef LocalRef `json:"statefulSetRef"`
+
+	// credentialsRef names a Secret with the CA of etcd's serving certificates
+	// (ca.crt), a client certificate (tls.crt and tls.key), and a login (username
+	// and password). Each of the three is optional, and username defaults to root.
+	// If authentication is enabled, the user needs the role root.
+	// +optional
+	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`
+
+	// action is Deny, which refuses a dangerous request, or Warn, which admits it
+	// with a warning and records it. Defaults to Deny.
+	// +optional
+	// +kubebuilder:default=Deny
+	Action ExternalEtcdAction `json:"action,omitempty"`
+}
+
+// MaxExternalMembers is the most members and pods that the cluster of an ExternalEtcd can have.
+const MaxExternalMembers = 20
+
+// ExternalEtcdStatus is the observed state of an ExternalEtcd. Only the
+// controller writes it.
+type ExternalEtcdStatus struct {
+	// observedGeneration is the metadata.generation that this status reflects.
+	// A value below 1 means that the controller has not seen the object yet.
+	// +optional
+	// +kubebuilder:validation:Minimum=-1
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+
+	// conditions describe the state of the cluster. Quorate: enough voting
+	// members are healthy to commit writes; Unknown if Quorate cannot ask.
+	// Protected: admission checks the requests for the cluster's objects. Ready:
+	// both are True, and every pod has a healthy member. MembersUnmatched and
+	// CertificateExpiring are absent instead of False.
+	// +optional
+	// +listType=map
+	// +listMapKey=type
+	// +kubebuilder:validation:MaxItems=20
+	Conditions []metav1.Condition `json:"conditions,omitempty"`
+
+	// problems has the identity, the severity and the parts of the messages in
+	// conditions, at most 16.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Problems []Problem `json:"problems,omitempty"`
+
+	// clusterID is the etcd cluster ID that the members last reported.
+	// +optional
+	ClusterID HexID `json:"clusterID,omitempty"`
+
+	// members lists all members in etcd's member list, at most 20. Without a
+	// quorum it is the last known list, in which no member is healthy.
+	// +optional
+	// +listType=map
+	// +listMapKey=id
+	// +kubebuilder:validation:MaxItems=20
+	Members []ExternalEtcdMember `json:"members,omitempty"`
+
+	// membersCheckedAt is when the manager last confirmed the members. It is
+	// renewed every 30 seconds, and unset once etcd has given no member list for
+	// ten seconds. Admission treats the members as unknown if it is unset or
+	// older than a minute.
+	// +optional
+	MembersCheckedAt metav1.Time `json:"membersCheckedAt,omitzero"`
+
+	// endpoints lists the client URLs of the members that have a pod.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=20
+	Endpoints []URL `json:"endpoints,omitempty"`
+
+	// statefulSet is what the controller last read from the StatefulSet. It stays
+	// while the StatefulSet is missing, so that the volumes stay protected.
+	// +optional
+	StatefulSet *ExternalStatefulSet `json:"statefulSet,omitempty"`
+}
+
+// ExternalEtcdMember is a member of an ExternalEtcd's cluster, with its pod.
+type ExternalEtcdMember struct {
+	EtcdMember `json:",inline"`
+
+	// pod is the name of the member's pod. It is unset for a member outside the
+	// StatefulSet.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	Pod string `json:"pod,omitempty"`
+
+	// podUID is the UID of the pod in which the member was found healthy.
+	// Admission does not count on a pod that has replaced it.
+	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=64
+	PodUID types.UID `json:"podUID,omitempty"`
+
+	// pvcs names the PVCs of the member's pod.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=4
+	// +kubebuilder:validation:items:MaxLength=320
+	PVCs []string `json:"pvcs,omitempty"`
+}
+
+// ExternalStatefulSet has the parts of a StatefulSet that identify its objects.
+type ExternalStatefulSet struct {
+	// replicas is the StatefulSet's spec.replicas.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	Replicas int32 `json:"replicas"`
+
+	// selector is the label selector of the pods, as a string.
+	// +required
+	// +kubebuilder:validation:MaxLength=4096
+	Selector string `json:"selector"`
+
+	// claimTemplates names the volumeClaimTemplates, at most 4.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=4
+	// +kubebuilder:validation:items:MaxLength=253
+	ClaimTemplates []string `json:"claimTemplates,omitempty"`
+
+	// ephemeral is true if the pods have neither a PVC nor a hostPath volume, so
+	// that a member loses its data with its pod.
+	// +optional
+	Ephemeral bool `json:"ephemeral,omitempty"`
+
+	// dependencies lists the other objects that the pods need, at most 64, such
+	// as services/etcd-headless and secrets/etcd. They cannot be deleted.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=300
+	Dependencies []string `json:"dependencies,omitempty"`
+}
+
+// ExternalEtcdList is a list of ExternalEtcd.
+//
+// +kubebuilder:object:root=true
+type ExternalEtcdList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+	Items           []ExternalEtcd `json:"items"`
+}
+
+// Conditions of an ExternalEtcd.
+const (
+	// ConditionProtected is True while the API server asks the webhook about the cluster's objects, and the members are known.
+	ConditionProtected = "Protected"
+	// ConditionMembersUnmatched is True while etcd lists a member that belongs to no pod of the StatefulSet, and absent otherwise.
+	ConditionMembersUnmatched = "MembersUnmatched"
+)
+
+// Reasons of an ExternalEtcd's conditions.
+const (
+	// ReasonProtected means that dangerous requests are refused.
+	ReasonProtected = "Protected"
+	// ReasonOnlyWarning means that dangerous requests are admitted with a warning.
+	ReasonOnlyWarning = "OnlyWarning"
+	// ReasonNotRouted means that the API server does not ask the webhook about the cluster's objects.
+	ReasonNotRouted = "NotRouted"
+	// ReasonMembersUnknown means that etcd gives no member list, so that only the volumes are protected.
+	ReasonMembersUnknown = "MembersUnknown"
+	// ReasonStatefulSetUnusable means that the StatefulSet is missing, or cannot be protected.
+	ReasonStatefulSetUnusable = "StatefulSetUnusable"
+)

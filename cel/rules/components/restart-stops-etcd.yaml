@@ -1,0 +1,20 @@
+id: restart-stops-etcd
+doc: Warns about the restart of an ExternalEtcd's pod if the cluster has only one or two members, or if its members are unknown.
+resource: v1/pods
+protects: [externaletcds]
+operations: [DELETE]
+action: warn
+expression: |
+  !variables.hasCluster || !variables.isUnknown && (!variables.canNeverSpareVoter || variables.disrupted == [])
+message: >-
+  The etcd of this pod may be unavailable until the pod runs again. (restart-stops-etcd)
+messageExpression: |
+  variables.etcdInMessage
+  + (variables.isUnknown
+    ? ' has no quorum, or its members are unknown, so this restart was not checked.'
+    : ' cannot spare a member, and is unavailable until all its pods run again.')
+  + ' (restart-stops-etcd)'
+reason: FieldValueInvalid
+fieldPath: .metadata.name
+layers: [webhook]
+binds: all-but-controller

@@ -1,0 +1,33 @@
+id: scale-down-keeps-quorum
+doc: An ExternalEtcd's StatefulSet can be scaled down only if the remaining voters are a quorum of the current ones.
+resource: apps/v1/statefulsets
+protects: [externaletcds]
+subresources: ['', scale]
+operations: [UPDATE]
+variables:
+# A status that is older than a scale-out may lack its voters.
+- name: stopsNoVoter
+  expression: |
+    !variables.isUnknown && variables.targetVoters == [] && live.external.status.statefulSet.replicas == oldSelf.spec.replicas
+- name: losesData
+  expression: variables.deletesPVCs || variables.risksData
+# A broken cluster is restarted or restored from zero replicas.
+- name: stopsBrokenCluster
+  expression: variables.isUnknown && self.spec.replicas == 0 && !variables.losesData
+expression: |
+  !variables.hasCluster || variables.targets == [] || variables.stopsNoVoter || variables.keepsQuorum || variables.stopsBrokenCluster
+message: >-
+  Scaling down this StatefulSet is refused: its etcd would lose quorum or data. Remove one member at a time, or annotate the
+  StatefulSet with quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
+messageExpression: |
+  'Scaling StatefulSet %s to %d is refused: '.format([oldSelf.metadata.name, self.spec.replicas])
+  + (!variables.isUnknown
+    ? '%s would keep %d of %d voters, and needs %d for its quorum. Wait until it is Ready, and remove fewer members at a time.'.format([
+      variables.etcdInMessage, variables.available, variables.voterCount, variables.voterCount / 2 + 1])
+    : variables.etcdInMessage + ' has no quorum, or its members are unknown. It can be scaled only to 0, and only if its PVCs stay.')
+  + (variables.losesData ? ' The data of the stopped members would be deleted.' : '')
+  + variables.reservationsOfOthers + variables.override + ' (scale-down-keeps-quorum)'
+reason: FieldValueForbidden
+fieldPath: .spec.replicas
+layers: [webhook]
+binds: all-but-controller

@@ -1,0 +1,104 @@
+rule: scale-down-keeps-quorum
+x-status:
+- &up {conditions: [{type: Ready, status: 'True'}]}
+x-members:
+- &m0 {id: a0, name: first, role: voter, healthy: true, pod: etcd-0, podUID: p0}
+- &m1 {id: a1, name: second, role: voter, healthy: true, pod: etcd-1, podUID: p1}
+- &m2 {id: a2, name: third, role: voter, healthy: true, pod: etcd-2, podUID: p2}
+- &sick0 {id: a0, name: first, role: voter, healthy: false, pod: etcd-0}
+- &sick1 {id: a1, name: second, role: voter, healthy: false, pod: etcd-1}
+- &sick2 {id: a2, name: third, role: voter, healthy: false, pod: etcd-2}
+- &outside0 {id: b0, name: etcd-0, role: voter, healthy: true}
+- &outside1 {id: b1, name: old-1, role: voter, healthy: true}
+x-pods:
+- &p0 {metadata: {name: etcd-0, uid: p0}, spec: {nodeName: node-a}, status: *up}
+- &p1 {metadata: {name: etcd-1, uid: p1}, spec: {nodeName: node-b}, status: *up}
+- &p2 {metadata: {name: etcd-2, uid: p2}, spec: {nodeName: node-c}, status: *up}
+- &new2 {<<: *p2, metadata: {name: etcd-2, uid: new}}
+x-pvcs:
+- &c0 {metadata: {name: disk-etcd-0}, spec: {volumeName: volume-0}}
+- &c1 {metadata: {name: disk-etcd-1}, spec: {volumeName: volume-1}}
+- &c2 {metadata: {name: disk-etcd-2}}
+x-unknown: &unknown {status: {membersCheckedAt: null}}
+x-policy: &delete {persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}}
+defaults:
+  old: {metadata: {name: etcd}, spec: {replicas: 3}}
+  patch: {spec: {replicas: 1}}
+  live:
+    external:
+      metadata: {name: milvus}
+      spec: {statefulSetRef: {name: etcd}}
+      status:
+        membersCheckedAt: &now '2030-01-01T12:00:00Z'
+        members: [*m0, *m1, *m2]
+        statefulSet: {replicas: 3, selector: app=etcd, claimTemplates: [disk]}
+    statefulSet: {metadata: {name: etcd, generation: 1}, spec: {replicas: 3}, status: {observedGeneration: 1, updateRevision: r1}}
+    pods: [*p0, *p1, *p2]
+    pvcs: [*c0, *c1, *c2]
+  message: >-
+    Scaling StatefulSet etcd to 1 is refused: ExternalEtcd milvus would keep 1 of 3 voters, and needs 2 for its quorum. Wait until it is
+    Ready, and remove fewer members at a time. To go ahead anyway, first run
+    "kubectl annotate -n default statefulset/etcd quorate.dev/skip-protection=true". (scale-down-keeps-quorum)
+cases:
+- {name: from three to one, expect: deny}
+- {name: through the scale subresource, subresource: scale, expect: deny}
+- {name: from three to two, patch: {spec: {replicas: 2}}, expect: allow}
+- {name: a scale-out while the members are unknown, patch: {spec: {replicas: 5}}, live: {external: *unknown}, expect: allow}
+- {name: with the override, old: {metadata: {annotations: {quorate.dev/skip-protection: 'true'}}}, subresource: scale, expect: allow}
+- name: to two while one of those is down
+  patch: {spec: {replicas: 2}}
+  live: {external: {status: {members: [*sick0, *m1, *m2]}}}
+  expect: deny
+  messageContains: to 2 is refused
+- name: to two while one of those is reserved
+  patch: {spec: {replicas: 2}}
+  reservations: [{member: etcd-1, description: The deletion of pod etcd-1 was admitted.}]
+  expect: deny
+  messageContains: at a time. The deletion of pod etcd-1 was admitted. To go
+- {name: other ordinals, patch: {spec: {replicas: 3, ordinals: {start: 2}}}, expect: deny, messageContains: would keep 1 of 3}
+- {name: ordinals that leave out one pod, patch: {spec: {replicas: 3, ordinals: {start: 1}}}, expect: allow}
+- name: to zero beside a quorum outside
+  patch: {spec: {replicas: 0}}
+  old: {spec: {replicas: 1}}
+  live: {external: {status: {members: [*m0, *outside0, *outside1]}}, statefulSet: {spec: {replicas: 1}}, pods: [*p0]}
+  expect: allow
+- {name: a scale-out that no member has joined is taken back, live: {external: {status: {members: [*m0]}}}, expect: allow}
+- name: a scale-out that the status has not seen is taken back
+  live: {external: {status: {members: [*m0], statefulSet: {replicas: 1}}}}
+  expect: deny
+- name: pods without a known member
+  live: {external: {status: {membersCheckedAt: null, members: null}}}
+  expect: deny
+  messageContains: members are unknown
+- {name: to zero with a quorum, patch: {spec: {replicas: 0}}, expect: deny, messageContains: would keep 0 of 3}
+- {name: to zero without a quorum, patch: {spec: {replicas: 0}}, live: {external: *unknown}, expect: allow}
+- name: to one without a quorum
+  live: {external: *unknown}
+  expect: deny
+  messageContains: 'is refused: ExternalEtcd milvus has no quorum, or its members are unknown. It can be scaled only to 0, and only if its PVCs stay. To'
+- name: to zero with a policy that deletes the PVCs
+  old: {spec: *delete}
+  patch: {spec: {replicas: 0}}
+  live: {external: *unknown}
+  expect: deny
+  messageContains: &loss The data of the stopped members would be deleted.
+- name: to zero with a Terminating PVC
+  patch: {spec: {replicas: 0}}
+  live: {external: *unknown, pvcs: [*c0, *c1, {metadata: {name: disk-etcd-2, deletionTimestamp: *now}}]}
+  expect: deny
+  messageContains: *loss
+- name: that policy is set while the pods are stopping
+  old: {spec: {replicas: 0}}
+  patch: {spec: {<<: *delete, replicas: 0}}
+  live: {external: *unknown, statefulSet: {spec: {replicas: 0}}}
+  expect: deny
+  messageContains: *loss
+- name: an update of a stopped StatefulSet that has that policy
+  old: {spec: {<<: *delete, replicas: 0}}
+  patch: {spec: {replicas: 1}}
+  live: {external: *unknown, statefulSet: {spec: {replicas: 0}}}
+  expect: allow
+- name: a scale-out from zero
+  old: {spec: {replicas: 0}}
+  live: {external: *unknown, statefulSet: {spec: {replicas: 0}}, pods: []}
+  expect: allow

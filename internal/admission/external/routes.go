@@ -1,0 +1,152 @@
+package external
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/admission/components"
+)
+
+// Limits on the listed names, in bytes. The API server refuses an expression of 100,000 characters.
+const (
+	maxListed       = 80_000
+	maxPerNamespace = 20_000
+)
+
+// Why the objects of an ExternalEtcd are not listed.
+var (
+	ErrOff      = errors.New("the webhook configuration has no webhooks for ExternalEtcds")
+	ErrExcluded = errors.New("the webhooks leave out this namespace")
+	ErrFull     = errors.New("the webhooks cannot list the objects of any more ExternalEtcds")
+)
+
+// Route is what the webhooks need to know of an ExternalEtcd.
+type Route struct {
+	UID       types.UID
+	Namespace string
+	Created   time.Time
+	// Keys are the namespace and the name of the StatefulSet, and those of its pods and PVCs without their ordinals.
+	Keys []string
+	// IsWarning is set if requests are admitted with a warning.
+	IsWarning bool
+}
+
+// RouteOf reports false for an ExternalEtcd whose StatefulSet has never been read. Each key begins with the ExternalEtcd's own
+// namespace, so nobody can hold up the requests of another.
+func RouteOf(e *v1alpha1.ExternalEtcd) (_ Route, ok bool) {
+	r := Route{UID: e.UID, Namespace: e.Namespace, Created: e.CreationTimestamp.Time, IsWarning: e.Spec.Action == v1alpha1.ExternalWarn}
+	name := e.Spec.StatefulSetRef.Name
+	for _, key := range append(PVCsOf(e, name+"-"), name+"-", name) {
+		r.Keys = append(r.Keys, e.Namespace+"/"+key)
+	}
+	return r, e.Status.StatefulSet != nil
+}
+
+// Outcome is what Apply has done with a Route.
+type Outcome struct {
+	Route
+	// Err says why the objects are not listed.
+	Err error
+	// IsDowngraded is set if the installation only warns, whatever the Route asks for.
+	IsDowngraded bool
+}
+
+// Apply sets the matches of the webhooks for ExternalEtcds. The older routes win at a limit, so a new one never ends a protection.
+func (m *Matcher) Apply(webhooks []admissionregistrationv1.ValidatingWebhook, routes []Route) map[types.UID]Outcome {
+	has := func(name string) bool { return slices.IndexFunc(webhooks, named(name)) >= 0 }
+	routes = slices.SortedFunc(slices.Values(routes), func(a, b Route) int {
+		return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.UID, b.UID))
+	})
+	outcomes, isAllowed := map[types.UID]Outcome{}, allowedNamespaces(webhooks)
+	used, total := map[string]int{}, 0
+	var denied, warned []Route
+	for _, r := range routes {
+		o := Outcome{Route: r, IsDowngraded: !has(objectsWebhook)}
+		switch size := len(listOf(r.Keys)); {
+		case !has(warningsWebhook):
+			o.Err = ErrOff
+		case !isAllowed.Matches(labels.Set{corev1.LabelMetadataName: r.Namespace}):
+			o.Err = ErrExcluded
+		case used[r.Namespace]+size > maxPerNamespace || total+size > maxListed:
+			o.Err = ErrFull
+		default:
+			used[r.Namespace], total = used[r.Namespace]+size, total+size
+			if r.IsWarning || o.IsDowngraded {
+				warned = append(warned, r)
+			} else {
+				denied = append(denied, r)
+			}
+		}
+		outcomes[r.UID] = o
+	}
+	for i := range webhooks {
+		switch w := &webhooks[i]; {
+		case w.Name == warningsWebhook:
+			m.set(w, warned, has(components.VolumeWebhook))
+		case IsWebhook(*w):
+			m.set(w, denied, has(components.VolumeWebhook))
+		}
+	}
+	return outcomes
+}
+
+func named(name string) func(admissionregistrationv1.ValidatingWebhook) bool {
+	return func(w admissionregistrationv1.ValidatingWebhook) bool { return w.Name == name }
+}
+
+// allowedNamespaces returns the selector that the chart has given to the webhooks for components. It reads only a namespace's name.
+func allowedNamespaces(webhooks []admissionregistrationv1.ValidatingWebhook) labels.Selector {
+	if i := slices.IndexFunc(webhooks, components.IsWebhook); i >= 0 && webhooks[i].NamespaceSelector != nil {
+		if selector, err := metav1.LabelSelectorAsSelector(webhooks[i].NamespaceSelector); err == nil {
+			return selector
+		}
+	}
+	return labels.Everything()
+}
+
+// set uses selectors where it can, because they cost other workloads nothing, unlike a match condition. It writes a single condition,
+// because the API server evaluates all of them even after one was false.
+func (m *Matcher) set(w *admissionregistrationv1.ValidatingWebhook, routes []Route, hasVolumes bool) {
+	w.Rules, w.MatchConditions, w.NamespaceSelector, w.ObjectSelector = nil, nil, &metav1.LabelSelector{}, &metav1.LabelSelector{}
+	if len(routes) == 0 {
+		return
+	}
+	var namespaces, keys, conditions []string
+	for _, r := range routes {
+		namespaces, keys = append(namespaces, r.Namespace), append(keys, r.Keys...)
+	}
+	for _, group := range m.groups[w.Name] {
+		if hasVolumes || !group.isForVolumes {
+			w.Rules, conditions = append(w.Rules, group.rules...), append(conditions, "("+group.condition+")")
+		}
+	}
+	w.NamespaceSelector.MatchExpressions = []metav1.LabelSelectorRequirement{
+		{Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpIn, Values: slices.Compact(slices.Sorted(slices.Values(namespaces)))},
+	}
+	if w.Name == podsWebhook || w.Name == rolloutsWebhook {
+		w.ObjectSelector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: PodNameLabel, Operator: metav1.LabelSelectorOpExists}}
+	}
+	key := keyOfObject
+	if w.Name == evictionsWebhook {
+		key = keyOfEviction
+	}
+	w.MatchConditions = []admissionregistrationv1.MatchCondition{{
+		Name: "protected-by-an-external-etcd",
+		Expression: fmt.Sprintf("(%s) in %s\n&& %s\n&& (%s)",
+			key, listOf(slices.Compact(slices.Sorted(slices.Values(keys)))), m.common, strings.Join(conditions, "\n|| ")),
+	}}
+}
+
+// listOf needs no escaping, because the API server has checked each name.
+func listOf(keys []string) string { return "['" + strings.Join(keys, "', '") + "']" }

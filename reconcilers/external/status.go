@@ -1,0 +1,253 @@
+package external
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/admission/external"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/login"
+)
+
+// failure says why there is no member list.
+type failure struct {
+	// credentials is why the Secret cannot be used.
+	credentials error
+	answers     []answer
+	// view is set if a pod has given a member list, but the rest of the check has failed.
+	view error
+}
+
+// finding is the content of a condition.
+type finding struct {
+	status metav1.ConditionStatus
+	reason string
+	v1alpha1.Problem
+}
+
+func yes(reason, text string) finding {
+	return finding{metav1.ConditionTrue, reason, conditions.Plain(text)}
+}
+
+// no gives the problem an ID, so that it is listed once, however many conditions have it.
+func no(reason string, p v1alpha1.Problem) finding {
+	p.ID = cmp.Or(p.ID, reason)
+	return finding{metav1.ConditionFalse, reason, p}
+}
+
+func (c *check) report(outcome external.Outcome, isRouted bool) {
+	c.object.Status.ObservedGeneration = c.object.Generation
+	set := func(kind string, f finding) { c.Report(kind, f.status, f.reason, f.Problem) }
+	quorate := c.quorum()
+	// A short silence changes nothing for admission, and should wake nobody.
+	if was := c.Condition(v1alpha1.ConditionQuorate); c.view != nil || was == nil || c.object.Status.MembersCheckedAt.IsZero() {
+		c.announce(was, quorate)
+		set(v1alpha1.ConditionQuorate, quorate)
+	}
+	protected := c.protection(outcome, isRouted, quorate)
+	set(v1alpha1.ConditionProtected, protected)
+	set(v1alpha1.ConditionReady, c.readiness(quorate, protected))
+	if c.expiry.Cause != "" {
+		c.expiry.Risk = "After that time, only the volumes are protected."
+	}
+	for kind, p := range map[string]v1alpha1.Problem{
+		v1alpha1.ConditionMembersUnmatched: c.unmatched(), v1alpha1.ConditionCertificateExpiring: c.expiry,
+	} {
+		if p.Cause == "" {
+			c.RemoveConditions(kind)
+		} else {
+			c.Report(kind, metav1.ConditionTrue, kind, p)
+		}
+	}
+}
+
+func (c *check) announce(was *metav1.Condition, now finding) {
+	switch {
+	case was == nil || was.Status == now.status:
+	case now.status == metav1.ConditionTrue:
+		c.Inform(v1alpha1.EventQuorate, now.Cause)
+	case now.reason == v1alpha1.ReasonNoQuorum:
+		c.Warn(v1alpha1.EventQuorumLost, now.Cause)
+	}
+}
+
+func (c *check) quorum() finding {
+	const risk = "Pods can be restarted without a check, and the StatefulSet can be scaled to 0. The volumes stay protected."
+	described := c.object.Status.StatefulSet
+	unknown := func(reason string, p v1alpha1.Problem) finding {
+		p.Risk, p.ID = risk, reason
+		return finding{metav1.ConditionUnknown, reason, p}
+	}
+	switch {
+	case c.view != nil:
+		count := guard.CountOf(c.view.Members)
+		// The member list is linearizable, so it proves a quorum even if the manager reaches fewer voters.
+		return yes(v1alpha1.ReasonQuorate, fmt.Sprintf("%d of %d voters are healthy.", count.Healthy, count.Voters))
+	case c.set == nil && len(c.pods) == 0:
+		f := no(v1alpha1.ReasonStatefulSetUnusable, c.unusable)
+		f.status = metav1.ConditionUnknown
+		return f
+	case described.Replicas == 0 && len(c.pods) == 0:
+		return no(v1alpha1.ReasonHibernated, conditions.Plain("The StatefulSet has no replicas."))
+	case c.failure.credentials != nil:
+		return unknown(v1alpha1.ReasonCredentialsUnusable,
+			v1alpha1.Problem{Cause: "Cannot use spec.credentialsRef", Detail: conditions.OneLine(c.failure.credentials)})
+	case c.failure.count(login.IsDenied) > 0 || login.IsDenied(c.failure.view):
+		return unknown(v1alpha1.ReasonCredentialsUnusable, v1alpha1.Problem{
+			Cause: "etcd denies access.",
+			Steps: conditions.Do("Set spec.credentialsRef to a Secret with the password, or the certificate, of a user with the role root"),
+		})
+	}
+	isDown := func(err error) bool {
+		return !errors.Is(err, etcd.ErrUnreached) || dial.CauseInText(err.Error()) == dial.Refused
+	}
+	// A pod that the manager cannot reach may still vote, and so may a voter outside the StatefulSet.
+	possible, voters := len(c.pods)-c.failure.count(isDown), int(described.Replicas)
+	for _, m := range c.object.Status.Members {
+		if m.Pod == "" && m.Role == v1alpha1.RoleVoter {
+			possible, voters = possible+1, voters+1
+		}
+	}
+	if c.failure.view != nil || possible >= guard.Quorum(voters) {
+		return unknown(v1alpha1.ReasonMembersUnknown, v1alpha1.Problem{
+			Cause: "etcd gives no member list", Detail: c.failure.detail(),
+			Steps: conditions.Do("Check that etcd runs, and that no NetworkPolicy keeps the manager from its client port. " +
+				"If etcd uses TLS, set spec.credentialsRef to a Secret with ca.crt, and with tls.crt and tls.key if etcd requires them"),
+		})
+	}
+	return no(v1alpha1.ReasonNoQuorum, v1alpha1.Problem{
+		Cause: "etcd has no quorum", Detail: c.failure.detail(), Risk: risk, Severity: v1alpha1.SeverityCritical, Steps: c.checkPods(),
+	})
+}
+
+func (f failure) count(is func(error) bool) (n int) {
+	for _, a := range f.answers {
+		if a.err != nil && is(a.err) {
+			n++
+		}
+	}
+	return n
+}
+
+// detail quotes only one error, because the pods usually fail alike.
+func (f failure) detail() string {
+	if f.view != nil {
+		return conditions.OneLine(f.view)
+	}
+	i := slices.IndexFunc(f.answers, func(a answer) bool { return !errors.Is(a.err, errNoAddress) })
+	if i < 0 {
+		return "no pod is running"
+	}
+	return fmt.Sprintf("%d of %d pods are running, and %s fails with: %s", len(f.answers)-f.count(func(err error) bool {
+		return errors.Is(err, errNoAddress)
+	}), len(f.answers), f.answers[i].pod.Name, conditions.OneLine(f.answers[i].err))
+}
+
+func (c *check) checkPods() []v1alpha1.ProblemStep {
+	return conditions.Run("Check the pods and their logs. To list them, run",
+		shell.Command("kubectl", "get", "-n", c.object.Namespace, "pods", "-l", c.object.Status.StatefulSet.Selector))
+}
+
+var remedies = map[error]string{
+	external.ErrOff:      "Install this version with the chart value componentProtection=Deny, which is the default",
+	external.ErrExcluded: "Remove it from the chart value componentWebhookExcludedNamespaces",
+	external.ErrFull:     "Delete the ExternalEtcds that are no longer needed, or spread them over more namespaces",
+}
+
+func (c *check) protection(outcome external.Outcome, isRouted bool, quorate finding) finding {
+	switch {
+	case c.object.Status.StatefulSet == nil:
+		return no(v1alpha1.ReasonStatefulSetUnusable, c.unusable)
+	case outcome.Err != nil:
+		return no(v1alpha1.ReasonNotRouted, v1alpha1.Problem{
+			Cause: "Requests for the pods and the volumes are not checked", Detail: conditions.OneLine(outcome.Err),
+			Steps: conditions.Do(remedies[outcome.Err]),
+		})
+	case !isRouted:
+		return no(v1alpha1.ReasonNotRouted, v1alpha1.Problem{Cause: "The protection is being set up.", Severity: v1alpha1.SeverityInfo})
+	case c.object.Status.MembersCheckedAt.IsZero() && quorate.reason != v1alpha1.ReasonHibernated:
+		return no(v1alpha1.ReasonMembersUnknown, quorate.Problem)
+	case outcome.IsWarning:
+		return yes(v1alpha1.ReasonOnlyWarning, "Dangerous requests are admitted with a warning, because spec.action is Warn.")
+	case outcome.IsDowngraded:
+		return yes(v1alpha1.ReasonOnlyWarning, "Dangerous requests are admitted with a warning, because componentProtection is Warn.")
+	}
+	return yes(v1alpha1.ReasonProtected, "Requests that would lose the quorum or data are refused.")
+}
+
+func (c *check) readiness(quorate, protected finding) finding {
+	switch {
+	case c.set == nil:
+		return no(v1alpha1.ReasonStatefulSetUnusable, c.unusable)
+	case c.view == nil && !c.object.Status.MembersCheckedAt.IsZero():
+		return no(v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{Cause: "No member has responded to the last check.", Steps: c.checkPods()})
+	case c.view == nil:
+		return no(quorate.reason, quorate.Problem)
+	case protected.status != metav1.ConditionTrue:
+		return protected
+	case len(c.view.Alarms) > 0:
+		alarms := slices.Compact(slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(c.view.Alarms))...))))
+		return no(v1alpha1.ReasonAlarmRaised, v1alpha1.Problem{
+			Cause: "etcd has raised the alarm " + strings.Join(alarms, " and ") + ".", Risk: "It refuses writes.",
+			Severity: v1alpha1.SeverityCritical, Steps: conditions.Do("Remove the cause, and then run etcdctl alarm disarm"),
+		})
+	}
+	if faults := faultsOf(c.object, c.set.Spec.Ordinals); len(faults) > 0 {
+		return no(v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{
+			Cause: "Not every pod has a healthy voter", Detail: strings.Join(faults, "; "),
+			Risk: "Restarts, evictions and rolling updates wait if they would lose the quorum.", Steps: c.checkPods(),
+		})
+	}
+	return yes(v1alpha1.ReasonAsAsked, "Every member is healthy.")
+}
+
+func (c *check) unmatched() v1alpha1.Problem {
+	var names []string
+	for _, m := range c.object.Status.Members {
+		if m.Pod == "" {
+			names = append(names, fmt.Sprintf("%.64q (ID %s)", m.Name, m.ID))
+		}
+	}
+	if len(names) == 0 {
+		return v1alpha1.Problem{}
+	}
+	return v1alpha1.Problem{
+		Cause: "etcd lists members that belong to no pod of the StatefulSet", Detail: conditions.List(names, 5),
+		Risk:  "They count towards the quorum, but Quorate cannot protect them.",
+		Steps: conditions.Do("If such a member is gone for good, remove it with etcdctl member remove"),
+	}
+}
+
+// faultsOf describes the members that cannot be counted on, and the replicas without a member.
+func faultsOf(e *v1alpha1.ExternalEtcd, ordinals *appsv1.StatefulSetOrdinals) (faults []string) {
+	for _, m := range e.Status.Members {
+		switch name := cmp.Or(m.Pod, "member "+string(m.ID)); {
+		case !m.Healthy:
+			faults = append(faults, name+" is unhealthy")
+		case m.Role != v1alpha1.RoleVoter:
+			faults = append(faults, name+" is a learner")
+		case m.VolumeDeleted:
+			faults = append(faults, "the PersistentVolume of "+name+" was deleted")
+		}
+	}
+	start := cmp.Or(ordinals, &appsv1.StatefulSetOrdinals{}).Start
+	for i := range e.Status.StatefulSet.Replicas {
+		pod := fmt.Sprintf("%s-%d", e.Spec.StatefulSetRef.Name, start+i)
+		if !slices.ContainsFunc(e.Status.Members, func(m v1alpha1.ExternalEtcdMember) bool { return m.Pod == pod }) {
+			faults = append(faults, pod+" is no member")
+		}
+	}
+	return faults
+}
