@@ -106,7 +106,8 @@ func (c *check) writeStatus(ctx context.Context) error {
 	c.AgainWithin(usual)
 	ready := meta.FindStatusCondition(c.object.Status.Conditions, v1alpha1.ConditionReady)
 	isNew := c.reconciler.Clock.Since(ready.LastTransitionTime.Time) < unsettledFor
-	if isNew && (ready.Reason != v1alpha1.ReasonAsAsked || isRollingOut(c.set)) {
+	isSettled := ready.Reason == v1alpha1.ReasonAsAsked || ready.Reason == v1alpha1.ReasonHibernated
+	if isNew && !isSettled {
 		c.AgainWithin(unsettled)
 	}
 	if !isCurrent { // The router reads the stored status.
@@ -114,10 +115,6 @@ func (c *check) writeStatus(ctx context.Context) error {
 		c.AgainWithin(unsettled)
 	}
 	return nil
-}
-
-func isRollingOut(set *appsv1.StatefulSet) bool {
-	return set != nil && (set.Generation != set.Status.ObservedGeneration || set.Status.UpdatedReplicas != set.Status.Replicas)
 }
 
 // The workers are many, since they wait for etcd most of the time.
