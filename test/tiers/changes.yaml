@@ -28,6 +28,9 @@
   suites: [test/suites/realnodes]
   slices: [TestRandomCommands, TestRandomSimultaneousDisruptions]
 
+- paths: [cel/rules/components/, internal/admission/external/, internal/reservation/, reconcilers/external/, webhooks/external.go]
+  slices: [realnodes/TestChart]
+
 # What an upgrade or an installation depends on, including the agent's configuration.
 - paths: [cel/rules/components/, internal/admission/components/, internal/reservation/, internal/member/agent/config.go,
           manifests/, release/, docs/operate/install.md]

@@ -24,6 +24,7 @@ packages:
       - TestScaleUnderWrites
       - TestShortestEtcdTellsStrangersNothing
       - TestSimultaneousDisruptions
+      - TestChartIsProtectedWithOneManifest
       - TestTLS
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
@@ -32,6 +33,11 @@ packages:
     alone:
       TestBackUpAControlPlane: 12
       TestBesideAPolicyEngine: 10
+      TestChartRollingUpdate: 5
+      TestChartSweep: 8
+      TestChartsUnderRandomDisruptions: 12
+      TestChartsWithHelm: 6
+      TestChartWithoutQuorumOrWebhook: 6
       TestDeadPodsCanBeDeletedBesideANewPod: 5
       TestDeadPodsThatSayReadyCanBeDeleted: 5
       TestDefaultsAreOmitted: 8

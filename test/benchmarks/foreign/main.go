@@ -1,5 +1,6 @@
 // Command foreign measures what Quorate's admission costs objects that are not its own. It deletes pods, scales a StatefulSet,
-// sends a kubelet's heartbeats and labels a Node, at two API servers in turn, one with Quorate and one without.
+// sends a kubelet's heartbeats and labels a Node, at two API servers in turn, one with Quorate and one without. It then deletes and
+// evicts pods beside 100 ExternalEtcds.
 //
 // For pods and StatefulSets, most of the cost is the API server matching each request against the policies and the webhooks. It
 // parses a policy's selectors for every request, so the bindings have them. Neither matchPolicy: Exact nor a single match
@@ -17,6 +18,7 @@ import (
 	"os"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,6 +27,7 @@ import (
 
 	"github.com/quorate/quorate/test/benchmarks/measure"
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/disrupt"
 	"github.com/quorate/quorate/test/harness/world"
 )
 
@@ -47,13 +50,15 @@ spec:
 `
 )
 
-// operations return how long their nth request took.
-var operations = []struct {
+type operation struct {
 	name string
 	goal float64
-	do   func(ctx context.Context, s *side, n int) (time.Duration, error)
-}{
-	{"delete a foreign pod", 1.1, deletePod},
+	// do returns how long its nth request took.
+	do func(ctx context.Context, s *side, n int) (time.Duration, error)
+}
+
+var operations = []operation{
+	{"delete a foreign pod", 1.1, stopPod(disrupt.DeletePod, namespace, false)},
 	{"scale a foreign StatefulSet", 1.03, scale},
 	{"renew a Node's Lease", 1.1, renewLease},
 	{"patch a Node's status", 1.1, patchNodeStatus},
@@ -90,7 +95,7 @@ type result struct {
 func main() { measure.Main(run) }
 
 func run(ctx context.Context) (err error) {
-	with, err := world.Start(ctx, world.Options{})
+	with, err := world.Start(ctx, world.Options{Controllers: true})
 	if err != nil {
 		return err
 	}
@@ -106,7 +111,21 @@ func run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	var results []result
+	results, err := measureAll(ctx, sides, operations)
+	if err != nil {
+		return err
+	}
+	if err := createExternalEtcds(ctx, with.Cluster, without); err != nil {
+		return err
+	}
+	more, err := measureAll(ctx, sides, besideExternalEtcds)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(append(results, more...))
+}
+
+func measureAll(ctx context.Context, sides [2]*side, operations []operation) (results []result, _ error) {
 	for _, operation := range operations {
 		fmt.Fprintf(os.Stderr, "measuring: %s …\n", operation.name)
 		r := result{Name: operation.name, Goal: operation.goal}
@@ -114,7 +133,7 @@ func run(ctx context.Context) (err error) {
 			for _, i := range rand.Perm(len(sides)) {
 				took, err := operation.do(ctx, sides[i], n)
 				if err != nil {
-					return fmt.Errorf("%s: %w", operation.name, err)
+					return nil, fmt.Errorf("%s: %w", operation.name, err)
 				}
 				if n >= warmUp {
 					r.Micros[i] = append(r.Micros[i], float64(took.Nanoseconds())/1e3)
@@ -123,21 +142,25 @@ func run(ctx context.Context) (err error) {
 		}
 		results = append(results, r)
 	}
-	return json.NewEncoder(os.Stdout).Encode(results)
+	return results, nil
 }
 
-func deletePod(ctx context.Context, s *side, n int) (time.Duration, error) {
-	pods, name := s.admin.CoreV1().Pods(namespace), fmt.Sprint("web-", n)
-	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"app": "web"}},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "web"}}},
+// stopPod creates a pod, and times its deletion or its eviction.
+func stopPod(action disrupt.Action, namespace string, ofStatefulSet bool) func(context.Context, *side, int) (time.Duration, error) {
+	return func(ctx context.Context, s *side, n int) (time.Duration, error) {
+		pod := &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("web-", n), Labels: map[string]string{"app": "web"}},
+			Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "web"}}},
+		}
+		if ofStatefulSet {
+			pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
+		}
+		if _, err := s.admin.CoreV1().Pods(namespace).Create(ctx, pod, metav1.CreateOptions{}); err != nil {
+			return 0, err
+		}
+		answer := disrupt.Send(ctx, s.admin, disrupt.Request{Action: action, Namespace: namespace, Member: pod.Name})
+		return answer.Took, answer.Err
 	}
-	if _, err := pods.Create(ctx, pod, metav1.CreateOptions{}); err != nil {
-		return 0, err
-	}
-	began := time.Now()
-	err := pods.Delete(ctx, name, metav1.DeleteOptions{})
-	return time.Since(began), err
 }
 
 // scale sends the request that kubectl scale sends.

@@ -23,6 +23,9 @@ func (c *Cluster) Root() string { return c.tools.root }
 // Assets is the folder that has kubectl and the control plane's programs.
 func (c *Cluster) Assets() string { return c.tools.plane }
 
+// Etcdctl is the path of that program.
+func (c *Cluster) Etcdctl() string { return filepath.Join(c.tools.nodes, "etcdctl") }
+
 // Dir is the cluster's folder, which Stop removes.
 func (c *Cluster) Dir() string { return c.claim.dir }
 
@@ -62,7 +65,7 @@ func (c *Cluster) LoadEtcd(ctx context.Context, minor string) (string, error) {
 		Name: etcdRepository + ":v" + version, Entrypoint: inside + "etcd",
 		Files: []string{
 			filepath.Join(folder, "etcd") + "=" + inside + "etcd", filepath.Join(folder, "etcdutl") + "=" + inside + "etcdutl",
-			filepath.Join(c.tools.nodes, "etcdctl") + "=" + inside + "etcdctl",
+			c.Etcdctl() + "=" + inside + "etcdctl",
 		},
 	})
 }

@@ -12,18 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// helm is what a person types; it must succeed.
-func helm(t *testing.T, args ...string) {
-	t.Helper()
-	folder, err := shared.Helm(within(t, buildTimeout))
-	must(t, err)
-	result, err := shared.Command(within(t, limit), "", filepath.Join(folder, "helm"), args...)
-	must(t, err)
-	if result.Code != 0 {
-		t.Fatalf("helm %s: %s%s", strings.Join(args, " "), result.Stdout, result.Stderr)
-	}
-}
-
 // asInstalled reads what the manifests name from the cluster, without what Helm, kubectl and the
 // API server add to each object, and what the manager keeps in it.
 func asInstalled(t *testing.T) map[string]string {

@@ -156,3 +156,20 @@ func members(t *testing.T, e realnode.Etcd) []corev1.Pod {
 	t.Helper()
 	return pods(t, e.Namespace, client.MatchingLabels{"app.kubernetes.io/instance": e.Name})
 }
+
+// helm is what a person types; it must succeed.
+func helm(t *testing.T, args ...string) {
+	t.Helper()
+	if result := tryHelm(t, args...); result.Code != 0 {
+		t.Fatalf("helm %s: %s%s", strings.Join(args, " "), result.Stdout, result.Stderr)
+	}
+}
+
+func tryHelm(t *testing.T, args ...string) cluster.Result {
+	t.Helper()
+	folder, err := shared.Helm(within(t, buildTimeout))
+	must(t, err)
+	result, err := shared.Command(within(t, limit), "", filepath.Join(folder, "helm"), args...)
+	must(t, err)
+	return result
+}

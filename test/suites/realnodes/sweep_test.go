@@ -109,14 +109,34 @@ func newSweptEtcd(t *testing.T) secured {
 
 // TestSweep checks sweepTable against every request that the API server offers for the objects of an Etcd.
 func TestSweep(t *testing.T) {
-	var rows []sweepRow
-	table, err := os.ReadFile(sweepTable)
-	must(t, err)
-	must(t, yaml.UnmarshalStrict(table, &rows))
 	s := newSweptEtcd(t)
 	e := s.with("main-quorate-root")
 	w := written(t, e)
+	before := sweep(t, swept{e, w, func(ctx context.Context) error { return awaitCalm(ctx, e) }, "etcd"}, readSweepTable(t, sweepTable))
+	// The last row deletes the token key. The restarts also show that no earlier request has kept a member from starting.
+	s.awaitRestart(before)
+	wantNoOutage(t, w)
+}
 
+func readSweepTable(t *testing.T, file string) (rows []sweepRow) {
+	table, err := os.ReadFile(file)
+	must(t, err)
+	must(t, yaml.UnmarshalStrict(table, &rows))
+	return rows
+}
+
+// swept is an Etcd or an ExternalEtcd under a writer.
+type swept struct {
+	realnode.Etcd
+	writer    *realnode.Writer
+	awaitCalm func(context.Context) error
+	// resource is etcd or externaletcd.
+	resource string
+}
+
+// sweep returns the pods as they were before the harmless requests.
+func sweep(t *testing.T, s swept, rows []sweepRow) []corev1.Pod {
+	e := s.Etcd
 	// This comes first, because an Etcd gets its Lease with the first deletion of a pod.
 	others, bringBack := takeMemberDown(t, e)
 	for _, row := range rows {
@@ -125,6 +145,7 @@ func TestSweep(t *testing.T) {
 		}
 	}
 	bringBack()
+	must(t, s.awaitCalm(within(t, limit)))
 
 	objects := objectsOf(t, e)
 	checkTableIsComplete(t, rows, objects)
@@ -135,13 +156,11 @@ func TestSweep(t *testing.T) {
 	}
 	before := members(t, e)
 	for _, row := range rows {
-		if row.Harmless != "" && !t.Run(row.String(), func(t *testing.T) { checkHarmless(t, row, e, w) }) {
-			must(t, awaitCalm(within(t, time.Minute), e)) // The next row needs an intact Etcd.
+		if row.Harmless != "" && !t.Run(row.String(), func(t *testing.T) { checkHarmless(t, row, s) }) {
+			must(t, s.awaitCalm(within(t, time.Minute))) // The next row needs an intact Etcd.
 		}
 	}
-	// The last row deletes the token key. The restarts also show that no earlier request has kept a member from starting.
-	s.awaitRestart(before)
-	wantNoOutage(t, w)
+	return before
 }
 
 // takeMemberDown leaves the first member Pending, and returns the objects that are not that member's.
@@ -154,10 +173,7 @@ func takeMemberDown(t *testing.T, e realnode.Etcd) (others []apiObject, bringBac
 	others = slices.DeleteFunc(objectsOf(t, e), func(o apiObject) bool {
 		return slices.Contains([]string{pod.Name, "data-" + pod.Name, volume, pod.Spec.NodeName}, o.GetName())
 	})
-	return others, func() {
-		admitted(t, e, "uncordon "+pod.Spec.NodeName)
-		must(t, awaitCalm(within(t, limit), e))
-	}
+	return others, func() { admitted(t, e, "uncordon "+pod.Spec.NodeName) }
 }
 
 func checkTableIsComplete(t *testing.T, rows []sweepRow, objects []apiObject) {
@@ -185,7 +201,7 @@ func checkTableIsComplete(t *testing.T, rows []sweepRow, objects []apiObject) {
 		for subresource, verbs := range o.resource.verbs {
 			for _, verb := range verbs {
 				if request := fmt.Sprint(verb, " ", sweepTarget{o, subresource}.tableName(), " ", o.GetName()); !isCovered[request] {
-					t.Errorf("%s has no row for: %s", sweepTable, request)
+					t.Errorf("the table has no row for: %s", request)
 				}
 			}
 		}
@@ -210,7 +226,8 @@ func checkRefused(t *testing.T, row sweepRow, objects []apiObject) {
 }
 
 // checkHarmless carries out the row's first verb. The others have the same effect, so it only checks that they are admitted.
-func checkHarmless(t *testing.T, row sweepRow, e realnode.Etcd, w *realnode.Writer) {
+func checkHarmless(t *testing.T, row sweepRow, s swept) {
+	e, w := s.Etcd, s.writer
 	targets := row.targets(objectsOf(t, e))
 	for _, target := range targets {
 		for _, verb := range row.Verbs[1:] {
@@ -224,13 +241,13 @@ func checkHarmless(t *testing.T, row sweepRow, e realnode.Etcd, w *realnode.Writ
 		}
 	}
 	// Nobody watches Secrets, and the status should be newer than the request.
-	admitted(t, e, fmt.Sprintf("annotate --overwrite etcd/%s example.com/reconcile=%d", e.Name, time.Now().UnixNano()))
+	admitted(t, e, fmt.Sprintf("annotate --overwrite %s/%s example.com/reconcile=%d", s.resource, e.Name, time.Now().UnixNano()))
 	if !row.Stays {
 		must(t, cluster.UntilStable(within(t, time.Minute), "the request to be undone", func(ctx context.Context) error {
 			return checkUndone(ctx, row, targets, func() []apiObject { return objectsOf(t, e) })
 		}))
 	}
-	must(t, awaitCalm(within(t, limit), e))
+	must(t, s.awaitCalm(within(t, limit)))
 	wantNoOutage(t, w)
 	must(t, cluster.UntilStable(within(t, longestOutage), "a new client to find every key", w.Check))
 }

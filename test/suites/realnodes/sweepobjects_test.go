@@ -103,7 +103,7 @@ func objectsOf(t *testing.T, e realnode.Etcd) []apiObject {
 func (o apiObject) namesEtcd(e realnode.Etcd) bool {
 	reference, _, _ := unstructured.NestedString(o.Object, "spec", "etcdRef", "name")
 	return o.GetNamespace() == e.Namespace &&
-		(o.GetKind() == "Etcd" && o.GetName() == e.Name || o.GetLabels()["app.kubernetes.io/instance"] == e.Name || reference == e.Name)
+		(strings.HasSuffix(o.GetKind(), "Etcd") && o.GetName() == e.Name || o.GetLabels()["app.kubernetes.io/instance"] == e.Name || reference == e.Name)
 }
 
 func (o apiObject) owns(other apiObject) bool {
