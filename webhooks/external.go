@@ -1,6 +1,7 @@
 package webhooks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -20,7 +21,8 @@ import (
 	"github.com/quorate/quorate/internal/base/parallel"
 )
 
-// externalEtcds returns those ExternalEtcds of a namespace for which isAffected is true.
+// externalEtcds returns those ExternalEtcds of a namespace for which isAffected is true. Of several for one StatefulSet, it returns the
+// one that protects most, so that copies cannot use up the time of a request for a Node.
 func (g *Gate) externalEtcds(ctx context.Context, namespace string, isAffected func(*v1alpha1.ExternalEtcd) bool) ([]affected, error) {
 	items, err := g.live.List(ctx, v1alpha1.ResourceExternalEtcds, namespace)
 	if apierrors.IsNotFound(err) { // A restore of Kubernetes may have removed the CRD.
@@ -37,7 +39,13 @@ func (g *Gate) externalEtcds(ctx context.Context, namespace string, isAffected f
 			found = append(found, a)
 		}
 	}
-	return found, err
+	weakness := func(a affected) string {
+		return fmt.Sprint(a.isOnlyWarned(), a.external.Status.MembersCheckedAt.IsZero(), a.Name)
+	}
+	slices.SortFunc(found, func(a, b affected) int {
+		return cmp.Or(cmp.Compare(a.external.Spec.StatefulSetRef.Name, b.external.Spec.StatefulSetRef.Name), cmp.Compare(weakness(a), weakness(b)))
+	})
+	return slices.CompactFunc(found, func(a, b affected) bool { return a.external.Spec.StatefulSetRef == b.external.Spec.StatefulSetRef }), err
 }
 
 // externalEtcdsOf returns the ExternalEtcds that protect a pod, a PVC or a StatefulSet.

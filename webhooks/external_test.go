@@ -173,7 +173,34 @@ func TestEvictionsThatAPDBKeepsRefusingDoNotBlockTheDrain(t *testing.T) {
 		c.wantAdmitted(c.evict("orders-0", "null"))
 		c.now = c.now.Add(reservation.Lifetime / 2)
 		c.refreshStatus()
+		c.wantAdmitted(askToDelete(t.Context(), t, gateOver(t, c.options, c.orders, c.now), ExternalPath, c.pods[0], true))
 	}
+}
+
+func TestSmallerStatefulSetCannotTakeOverThePods(t *testing.T) {
+	c := newChart(t, 3, v1alpha1.ExternalDeny)
+	c.mustDelete(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "orders"}})
+	create := func(replicas int) *admissionv1.AdmissionResponse {
+		const set = `{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"namespace":"ns","name":"orders"},"spec":{"replicas":%d}}`
+		return c.ask(fields{
+			"resource": `{"group":"apps","version":"v1","resource":"statefulsets"}`, "operation": `"CREATE"`, "name": `"orders"`,
+			"object": fmt.Sprintf(set, replicas), "oldObject": "null",
+		})
+	}
+	c.wantRefused(create(1), "would keep 1 of 3 voters")
+	c.wantAdmitted(create(3))
+}
+
+func TestStrictestOfSeveralExternalEtcdsDecides(t *testing.T) {
+	c := newChart(t, 3, v1alpha1.ExternalDeny)
+	warning, unknown := c.external.DeepCopy(), c.external.DeepCopy()
+	warning.Name, warning.ResourceVersion, warning.Spec.Action = "a", "", v1alpha1.ExternalWarn
+	unknown.Name, unknown.ResourceVersion, unknown.Status.MembersCheckedAt = "b", "", metav1.Time{}
+	c.create(warning, unknown)
+	if response := c.askToDelete(c.pods[0]); !response.Allowed || len(response.Warnings) > 0 {
+		t.Errorf("got %v, want the verdict of only one ExternalEtcd", response)
+	}
+	c.wantRefused(c.askToDelete(c.pods[1]), "ExternalEtcd milvus would lose its quorum")
 }
 
 func TestEveryKindOfRequestForAChartTakesTurns(t *testing.T) {

@@ -147,6 +147,9 @@ func (g *Gate) verdict(ctx context.Context, b budget, review *reviewRequest) (*a
 		return g.checkRule(review, r, res)
 	}
 	r.IsController, r.IsExternal = g.controller.is(r.User), review.isExternal && res.builtIn != ""
+	if r.IsExternal && r.Operation == cel.Create { // A new StatefulSet stops the orphaned pods that it does not want, as a scale-down does.
+		r.Operation, r.OldObject = cel.Update, r.Object
+	}
 	if err := g.readParents(ctx, b, r, res); err != nil {
 		return nil, err
 	}

@@ -183,7 +183,9 @@ func (r *Record) with(wanted []Entry, present Present, now time.Time) (reserved,
 	isUnused := func(e Entry) bool { return e.isDeletion() && present[e.UID] && isWithin(unusedWindow, e.At, now) }
 	entries = slices.DeleteFunc(slices.Clone(r.entries), func(e Entry) bool { return !isWithin(Lifetime, e.At, now) && !isUnused(e) })
 	entries = append(entries, added...)
-	unused := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !isUnused(e) })
+	// A drain that a chart's PDB keeps refusing must not use up the allowance of other requests.
+	isEviction := added[0].Action == EvictPod
+	unused := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !isUnused(e) || (e.Action == EvictPod) != isEviction })
 	slices.SortFunc(unused, func(a, b Entry) int { return a.At.Compare(b.At) })
 	if added[0].isDeletion() && heldBy(unused) > maxUnused {
 		next := unused[0].At.Add(unusedWindow)

@@ -38,7 +38,7 @@ spec:
         oldObject.kind, oldObject.metadata.name,
         request.resource.resource == 'namespaces'
         ? 'the data of ExternalEtcd ' + params.metadata.name + ' would be deleted too'
-        : 'the pods of ExternalEtcd ' + params.metadata.name + ' need it',
+        : 'ExternalEtcd ' + params.metadata.name + ' or its pods need it',
         params.metadata.namespace, params.metadata.name])
     reason: Forbidden
 ---
@@ -77,7 +77,7 @@ spec:
         oldObject.kind, oldObject.metadata.name,
         request.resource.resource == 'namespaces'
         ? 'the data of ExternalEtcd ' + params.metadata.name + ' would be deleted too'
-        : 'the pods of ExternalEtcd ' + params.metadata.name + ' need it',
+        : 'ExternalEtcd ' + params.metadata.name + ' or its pods need it',
         params.metadata.namespace, params.metadata.name])
     reason: Forbidden
 ---

@@ -26,22 +26,18 @@ func (a answer) isFrom(cluster, member uint64) bool {
 }
 
 // choose returns the member list that most pods are part of, or nil if no pod has given one. A pod that has lost its disk may have
-// formed a cluster of its own. In a tie, the known cluster wins.
+// formed a cluster of its own, so another cluster than the known one needs a majority of the pods.
 func choose(answers []answer, known v1alpha1.HexID) (best *answer) {
-	weight := func(list *answer) (n int) {
+	most := 0
+	for i, list := range answers {
+		parts := 0
 		for _, a := range answers {
 			if slices.ContainsFunc(list.Members, func(m etcd.Listed) bool { return a.isFrom(list.ClusterID, m.ID) }) {
-				n += 2
+				parts++
 			}
 		}
-		if etcd.FormatID(list.ClusterID) == known {
-			n++
-		}
-		return n
-	}
-	for i := range answers {
-		if a := &answers[i]; a.err == nil && (best == nil || weight(a) > weight(best)) {
-			best = a
+		if parts > most && (known == "" || known == etcd.FormatID(list.ClusterID) || 2*parts > len(answers)) {
+			best, most = &answers[i], parts
 		}
 	}
 	return best

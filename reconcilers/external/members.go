@@ -121,6 +121,9 @@ func (c *check) ask(ctx context.Context, answers []answer, hosts map[string][]ne
 	})
 	chosen := choose(answers, c.object.Status.ClusterID)
 	if chosen == nil {
+		if i := slices.IndexFunc(answers, func(a answer) bool { return a.err == nil }); i >= 0 {
+			c.failure.view = errors.New("pod " + answers[i].pod.Name + " belongs to another cluster than before")
+		}
 		return
 	}
 	pods := matchPods(c.object, chosen, answers)
@@ -156,7 +159,12 @@ func (c *check) recordMembers(ctx context.Context, answers []answer) error {
 	for id, pod := range c.podsOfMembers {
 		pods[etcd.FormatID(id)] = pod
 	}
-	isDue := now.Sub(status.MembersCheckedAt.Time).Abs() >= renewEvery-usual
+	// Admission counts on an unready pod only if its member was checked after the pod had become unready.
+	isDue := now.Sub(status.MembersCheckedAt.Time).Abs() >= renewEvery-usual || slices.ContainsFunc(answers, func(a answer) bool {
+		return a.err == nil && slices.ContainsFunc(a.pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReady && c.Status != corev1.ConditionTrue && !c.LastTransitionTime.Before(&status.MembersCheckedAt)
+		})
+	})
 	for _, listed := range etcd.Continued(etcd.StatusOf(c.view.Members, v1alpha1.MaxExternalMembers), plain(before), now) {
 		m := v1alpha1.ExternalEtcdMember{EtcdMember: listed, Pod: pods[listed.ID]}
 		m.Name = conditions.Cut(m.Name, 253)

@@ -172,7 +172,10 @@ const (
 	allSilent  = "1:etcd-0:false 2:etcd-1:false 3:etcd-2:false"
 )
 
-var errRefused = fmt.Errorf("%w: connection refused", etcd.ErrUnreached)
+var (
+	errRefused = fmt.Errorf("%w: connection refused", etcd.ErrUnreached)
+	errSilent  = fmt.Errorf("%w: no response", etcd.ErrUnreached)
+)
 
 func TestHealthyChart(t *testing.T) {
 	w := newWorld(t)
@@ -228,17 +231,50 @@ func TestPodThatHasFormedAnotherClusterIsNoHealthyMember(t *testing.T) {
 	w := newWorld(t)
 	w.strays["etcd-0"] = etcd.ProbeResult{ClusterID: 0xc2, MemberID: 1, Members: []etcd.Listed{{ID: 1}}}
 	w.want(w.check(0), degraded, "1:etcd-0:false 2:etcd-1:true 3:etcd-2:true")
+
+	w.failures = map[string]error{"etcd-1": errRefused, "etcd-2": errRefused}
+	w.check(time.Second)
+	w.want(w.check(unknownAfter), "Unknown/MembersUnknown False/MembersUnknown False/MembersUnknown", allSilent)
+}
+
+func TestMemberWithoutAQuorumProvesItsLoss(t *testing.T) {
+	w := newWorld(t)
+	w.failures = map[string]error{"etcd-0": context.DeadlineExceeded, "etcd-1": errSilent, "etcd-2": errSilent}
+	w.want(w.check(0), "False/NoQuorum False/MembersUnknown False/NoQuorum", "")
+}
+
+func TestVoterThatAScaleDownHasLeftIsReported(t *testing.T) {
+	w := newWorld(t)
+	w.check(0)
+	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "etcd"}}
+	must(t, w.Client.Patch(t.Context(), set, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":2}}`))))
+	must(t, w.Client.Delete(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "etcd-2"}}))
+	c := meta.FindStatusCondition(w.check(0).Status.Conditions, v1alpha1.ConditionMembersUnmatched)
+	if c == nil || !strings.Contains(c.Message, "(ID 3)") || !strings.Contains(c.Message, "etcdctl member remove") {
+		t.Errorf("got the condition %v", c)
+	}
+}
+
+func TestStatusIsRenewedOnceAHealthyMembersPodIsUnready(t *testing.T) {
+	w, pod := newWorld(t), &corev1.Pod{}
+	w.check(0)
+	must(t, w.Live.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "etcd-1"}, pod))
+	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: "False", LastTransitionTime: metav1.NewTime(w.clock.Now())}}
+	must(t, w.Client.Status().Update(t.Context(), pod))
+	if e := w.check(time.Second); !e.Status.MembersCheckedAt.Time.Equal(w.clock.Now()) {
+		t.Errorf("the members were last checked at %s", e.Status.MembersCheckedAt)
+	}
 }
 
 func TestSilenceLiftsTheProtectionOfThePodsOnlyOnceItLasts(t *testing.T) {
 	for want, failure := range map[string]error{
 		"False/NoQuorum False/MembersUnknown False/NoQuorum":                         errRefused,
-		"Unknown/MembersUnknown False/MembersUnknown False/MembersUnknown":           fmt.Errorf("%w: no response", etcd.ErrUnreached),
+		"Unknown/MembersUnknown False/MembersUnknown False/MembersUnknown":           errSilent,
 		"Unknown/CredentialsUnusable False/MembersUnknown False/CredentialsUnusable": rpctypes.ErrAuthFailed,
 	} {
 		w := newWorld(t)
 		w.check(0)
-		w.failures = map[string]error{"etcd-0": failure, "etcd-1": failure, "etcd-2": context.DeadlineExceeded}
+		w.failures = map[string]error{"etcd-0": failure, "etcd-1": failure, "etcd-2": errSilent}
 		w.check(time.Second)
 		e := w.check(unknownAfter - time.Second)
 		if w.want(e, degraded, allSilent); e.Status.MembersCheckedAt.IsZero() {

@@ -37,7 +37,7 @@ func (c *check) readStatefulSet(ctx context.Context) error {
 		return err
 	}
 	if c.unusable = problemOfStatefulSet(key, set); c.unusable.Cause == "" {
-		c.set, c.object.Status.StatefulSet = set, describe(set)
+		c.set, c.object.Status.StatefulSet = set, describe(set, c.object.Spec.CredentialsRef.Name)
 	}
 	if c.object.Status.StatefulSet == nil {
 		return nil
@@ -83,9 +83,9 @@ func problemOfStatefulSet(key client.ObjectKey, set *appsv1.StatefulSet) v1alpha
 // isName is needed because Kubernetes does not check every name in a StatefulSet, and these become part of a match condition.
 var isName = regexp.MustCompile(`^[a-z0-9][-.a-z0-9]{0,252}$`).MatchString
 
-func describe(set *appsv1.StatefulSet) *v1alpha1.ExternalStatefulSet {
+func describe(set *appsv1.StatefulSet, credentials string) *v1alpha1.ExternalStatefulSet {
 	d := &v1alpha1.ExternalStatefulSet{
-		Replicas: *set.Spec.Replicas, Selector: metav1.FormatLabelSelector(set.Spec.Selector), Dependencies: dependenciesOf(set),
+		Replicas: *set.Spec.Replicas, Selector: metav1.FormatLabelSelector(set.Spec.Selector), Dependencies: dependenciesOf(set, credentials),
 	}
 	persistent := map[string]bool{}
 	for _, volume := range set.Spec.Template.Spec.Volumes {
@@ -100,8 +100,18 @@ func describe(set *appsv1.StatefulSet) *v1alpha1.ExternalStatefulSet {
 	return d
 }
 
+// replicasOf returns the names of the pods that a StatefulSet wants.
+func replicasOf(set *appsv1.StatefulSet) (names []string) {
+	start := cmp.Or(set.Spec.Ordinals, &appsv1.StatefulSetOrdinals{}).Start
+	for i := range *set.Spec.Replicas {
+		names = append(names, fmt.Sprintf("%s-%d", set.Name, start+i))
+	}
+	return names
+}
+
 // dependenciesOf lists the objects without which a new pod could not start, or could not find the other members.
-func dependenciesOf(set *appsv1.StatefulSet) (all []string) {
+// It adds the Secret of the credentials, without which the pods would lose their protection.
+func dependenciesOf(set *appsv1.StatefulSet, credentials string) (all []string) {
 	need := func(resource, name string, isOptional *bool) {
 		if entry := resource + "/" + name; isName(name) && (isOptional == nil || !*isOptional) && !slices.Contains(all, entry) {
 			all = append(all, entry)
@@ -109,6 +119,7 @@ func dependenciesOf(set *appsv1.StatefulSet) (all []string) {
 	}
 	pod := set.Spec.Template.Spec
 	need("services", set.Spec.ServiceName, nil)
+	need("secrets", credentials, nil)
 	need("serviceaccounts", pod.ServiceAccountName, new(pod.ServiceAccountName == "default"))
 	for _, secret := range pod.ImagePullSecrets {
 		need("secrets", secret.Name, nil)

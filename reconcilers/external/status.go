@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -84,7 +83,7 @@ func (c *check) announce(was *metav1.Condition, now finding) {
 }
 
 func (c *check) quorum() finding {
-	const risk = "Pods can be restarted without a check, and the StatefulSet can be scaled to 0. The volumes stay protected."
+	const risk = "Pods can be restarted without a check. The volumes stay protected."
 	described := c.object.Status.StatefulSet
 	unknown := func(reason string, p v1alpha1.Problem) finding {
 		p.Risk, p.ID = risk, reason
@@ -110,17 +109,7 @@ func (c *check) quorum() finding {
 			Steps: conditions.Do("Set spec.credentialsRef to a Secret with the password, or the certificate, of a user with the role root"),
 		})
 	}
-	isDown := func(err error) bool {
-		return !errors.Is(err, etcd.ErrUnreached) || dial.CauseInText(err.Error()) == dial.Refused
-	}
-	// A pod that the manager cannot reach may still vote, and so may a voter outside the StatefulSet.
-	possible, voters := len(c.pods)-c.failure.count(isDown), int(described.Replicas)
-	for _, m := range c.object.Status.Members {
-		if m.Pod == "" && m.Role == v1alpha1.RoleVoter {
-			possible, voters = possible+1, voters+1
-		}
-	}
-	if c.failure.view != nil || possible >= guard.Quorum(voters) {
+	if c.failure.view != nil || !c.isQuorumLost() {
 		return unknown(v1alpha1.ReasonMembersUnknown, v1alpha1.Problem{
 			Cause: "etcd gives no member list", Detail: c.failure.detail(),
 			Steps: conditions.Do("Check that etcd runs, and that no NetworkPolicy keeps the manager from its client port. " +
@@ -130,6 +119,22 @@ func (c *check) quorum() finding {
 	return no(v1alpha1.ReasonNoQuorum, v1alpha1.Problem{
 		Cause: "etcd has no quorum", Detail: c.failure.detail(), Risk: risk, Severity: v1alpha1.SeverityCritical, Steps: c.checkPods(),
 	})
+}
+
+// isQuorumLost reports whether a member has responded without a quorum, or too many are known to be down. A pod that the manager cannot
+// reach may still vote, and so may a voter outside the StatefulSet.
+func (c *check) isQuorumLost() bool {
+	isDown := func(err error) bool {
+		return errors.Is(err, errNoAddress) || dial.CauseInText(err.Error()) == dial.Refused
+	}
+	hasResponded := func(err error) bool { return !isDown(err) && !errors.Is(err, etcd.ErrUnreached) }
+	possible, voters := len(c.pods)-c.failure.count(isDown), int(c.object.Status.StatefulSet.Replicas)
+	for _, m := range c.object.Status.Members {
+		if m.Pod == "" && m.Role == v1alpha1.RoleVoter {
+			possible, voters = possible+1, voters+1
+		}
+	}
+	return c.failure.count(hasResponded) > 0 || possible < guard.Quorum(voters)
 }
 
 func (f failure) count(is func(error) bool) (n int) {
@@ -204,7 +209,7 @@ func (c *check) readiness(quorate, protected finding) finding {
 			Severity: v1alpha1.SeverityCritical, Steps: conditions.Do("Remove the cause, and then run etcdctl alarm disarm"),
 		})
 	}
-	if faults := faultsOf(c.object, c.set.Spec.Ordinals); len(faults) > 0 {
+	if faults := faultsOf(c.object.Status.Members, replicasOf(c.set)); len(faults) > 0 {
 		return no(v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{
 			Cause: "Not every pod has a healthy voter", Detail: strings.Join(faults, "; "),
 			Risk: "Restarts, evictions and rolling updates wait if they would lose the quorum.", Steps: c.checkPods(),
@@ -213,10 +218,11 @@ func (c *check) readiness(quorate, protected finding) finding {
 	return yes(v1alpha1.ReasonAsAsked, "Every member is healthy.")
 }
 
+// unmatched also names the members whose pods a scale-down has stopped for good.
 func (c *check) unmatched() v1alpha1.Problem {
 	var names []string
 	for _, m := range c.object.Status.Members {
-		if m.Pod == "" {
+		if m.Pod == "" || c.set != nil && *c.set.Spec.Replicas > 0 && !m.Healthy && !slices.Contains(replicasOf(c.set), m.Pod) {
 			names = append(names, fmt.Sprintf("%.64q (ID %s)", m.Name, m.ID))
 		}
 	}
@@ -225,14 +231,14 @@ func (c *check) unmatched() v1alpha1.Problem {
 	}
 	return v1alpha1.Problem{
 		Cause: "etcd lists members that belong to no pod of the StatefulSet", Detail: conditions.List(names, 5),
-		Risk:  "They count towards the quorum, but Quorate cannot protect them.",
-		Steps: conditions.Do("If such a member is gone for good, remove it with etcdctl member remove"),
+		Risk:  "They count towards the quorum, so one that is down can hold up restarts and drains.",
+		Steps: conditions.Do("If such a member is gone for good, remove it with etcdctl member remove and its ID"),
 	}
 }
 
 // faultsOf describes the members that cannot be counted on, and the replicas without a member.
-func faultsOf(e *v1alpha1.ExternalEtcd, ordinals *appsv1.StatefulSetOrdinals) (faults []string) {
-	for _, m := range e.Status.Members {
+func faultsOf(members []v1alpha1.ExternalEtcdMember, replicas []string) (faults []string) {
+	for _, m := range members {
 		switch name := cmp.Or(m.Pod, "member "+string(m.ID)); {
 		case !m.Healthy:
 			faults = append(faults, name+" is unhealthy")
@@ -242,10 +248,8 @@ func faultsOf(e *v1alpha1.ExternalEtcd, ordinals *appsv1.StatefulSetOrdinals) (f
 			faults = append(faults, "the PersistentVolume of "+name+" was deleted")
 		}
 	}
-	start := cmp.Or(ordinals, &appsv1.StatefulSetOrdinals{}).Start
-	for i := range e.Status.StatefulSet.Replicas {
-		pod := fmt.Sprintf("%s-%d", e.Spec.StatefulSetRef.Name, start+i)
-		if !slices.ContainsFunc(e.Status.Members, func(m v1alpha1.ExternalEtcdMember) bool { return m.Pod == pod }) {
+	for _, pod := range replicas {
+		if !slices.ContainsFunc(members, func(m v1alpha1.ExternalEtcdMember) bool { return m.Pod == pod }) {
 			faults = append(faults, pod+" is no member")
 		}
 	}

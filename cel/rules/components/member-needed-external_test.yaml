@@ -144,3 +144,31 @@ cases:
   expect: deny
   messageContains: without this member. The data of this pod would not outlast it. Wait
 - {name: one of three pods without volumes, live: {external: {status: {statefulSet: {ephemeral: true, claimTemplates: null}}}}, expect: allow}
+- name: a pod without a volume that has never run
+  old: {status: {phase: Pending, conditions: null}}
+  live: {external: {status: {membersCheckedAt: null, statefulSet: {ephemeral: true, claimTemplates: null}}}}
+  expect: allow
+- <<: *pvc
+  name: the PersistentVolume of a member's second PVC
+  resource: v1/persistentvolumes
+  old: {metadata: {name: volume-0}, status: {phase: Bound, conditions: null}}
+  live:
+    external: {status: {statefulSet: {claimTemplates: [disk, wal]}}}
+    pvcs: [*c0, *c1, *c2, {metadata: {name: wal-etcd-0}}, {metadata: {name: wal-etcd-1}}]
+  expect: deny
+  messageContains: Deleting PersistentVolume volume-0 is refused
+
+- name: another member was found healthy after its probe failed
+  live:
+    pods:
+    - *p0
+    - *p1
+    - <<: *p2
+      status: {conditions: [&scheduled {type: PodScheduled, status: 'True', lastTransitionTime: &earlier '2030-01-01T11:59:59Z'},
+        {type: Ready, status: 'False', lastTransitionTime: *earlier}]}
+  expect: allow
+- name: another member's probe has failed since it was found healthy
+  live: {pods: [*p0, *p1, {<<: *p2, status: {conditions: [*scheduled, {type: Ready, status: 'False', lastTransitionTime: *now}]}}]}
+  expect: deny
+- {name: another pod has never been ready, live: {pods: [*p0, *p1, {<<: *p2, status: {conditions: [{type: Ready, status: 'False'}]}}]}, expect: deny}
+- {name: an orphaned pod whose neighbour is no member, live: {external: {status: {members: [*m0, *m1]}}, statefulSet: null}, expect: deny}

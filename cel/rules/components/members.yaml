@@ -45,7 +45,9 @@ variables:
     ? !variables.isExempt
     : live.etcd.?status.?clusterID.hasValue() && !has(live.etcd.metadata.deletionTimestamp)
 - name: replicas
-  expression: 'variables.isExternal ? live.statefulSet.?spec.?replicas.orValue(0) : live.etcd.spec.replicas'
+  expression: |
+    !variables.isExternal ? live.etcd.spec.replicas
+    : live.statefulSet == null ? live.external.status.statefulSet.replicas : live.statefulSet.spec.replicas
 # The API server deletes only the version of a pod that it has sent for review, and asks again if that has changed.
 - name: pods
   expression: |
@@ -84,12 +86,14 @@ variables:
       ?'voter': variables.ownVoters.filter(v, v.?pod.orValue(v.name) == name)[?0],
       ?'pod': variables.pods.filter(p, p.metadata.name == name)[?0],
       'pvcs': dyn(live.pvcs.filter(c, variables.claimTemplates.exists(t, c.metadata.name == t + '-' + name)))})
+- name: firstOrdinal
+  expression: live.statefulSet.spec.?ordinals.?start.orValue(0)
 # The pods that an ExternalEtcd's StatefulSet no longer wants. Kubernetes stops them one at a time.
 - name: condemnedNames
   expression: |
     variables.members.map(m, m.name).filter(name,
       live.statefulSet != null
-      && [int(name.find('[0-9]+$')) - live.statefulSet.spec.?ordinals.?start.orValue(0)].exists(i, i < 0 || i >= variables.replicas))
+      && (int(name.find('[0-9]+$')) < variables.firstOrdinal || int(name.find('[0-9]+$')) >= variables.firstOrdinal + variables.replicas))
 - name: healthyNames
   expression: variables.members.filter(m, has(m.voter) && m.voter.healthy).map(m, m.name)
 - name: reachesEtcd
@@ -112,7 +116,8 @@ variables:
 # A Terminating PVC goes with its pod, and a deleted volume cannot be attached again.
 - name: lastMountNames
   expression: |
-    (variables.isEphemeral ? variables.stayingNames : variables.deletedPVCNames)
+    variables.deletedPVCNames
+    + variables.members.filter(m, variables.isEphemeral && m.?pod.?status.?phase != optional.of('Pending')).map(m, m.name)
     + variables.members.filter(m,
       m.name in variables.deletedVolumeNames && m.?pod.?status.?phase == optional.of('Running')).map(m, m.name)
 
@@ -205,26 +210,31 @@ variables:
     ).map(m, m.name)
 - name: deletesPVCs
   expression: self.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled == optional.of('Delete')
+- name: newFirstOrdinal
+  expression: self.spec.?ordinals.?start.orValue(0)
+# The webhook presents the creation of a StatefulSet as an update, because it takes over the pods that an earlier one has left.
+- name: namesOutsideNewRange
+  expression: |
+    variables.members.filter(m, live.statefulSet != null || has(m.pod)).map(m, m.name).filter(name,
+      int(name.find('[0-9]+$')) < variables.newFirstOrdinal || int(name.find('[0-9]+$')) >= variables.newFirstOrdinal + self.spec.replicas)
 # A changed retention policy also applies to the pods that are still stopping.
 - name: namesStoppedByScale
   expression: |
-    variables.members.map(m, m.name).filter(name,
-      [int(name.find('[0-9]+$')) - self.spec.?ordinals.?start.orValue(0)].exists(i, i < 0 || i >= self.spec.replicas)
-      && (!(name in variables.condemnedNames)
-        || variables.deletesPVCs && oldSelf.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled != optional.of('Delete')))
+    variables.namesOutsideNewRange.filter(name,
+      !(name in variables.condemnedNames)
+      || variables.deletesPVCs && oldSelf.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled != optional.of('Delete'))
 - name: namesStoppedIndirectly
   expression: "oldSelf.kind == 'Node' ? variables.namesStoppedByNode : variables.namesStoppedByScale"
 - name: isForVolume
   expression: oldSelf.kind in ['PersistentVolumeClaim', 'PersistentVolume']
-- name: requestedPVCs
-  expression: |
-    live.pvcs.filter(c, (oldSelf.kind == 'PersistentVolume' ? c.?spec.?volumeName.orValue('') : c.metadata.name) == oldSelf.metadata.name)
+- name: namesOnVolume
+  expression: variables.members.filter(m, m.pvcs.exists(c, c.?spec.?volumeName == optional.of(oldSelf.metadata.name))).map(m, m.name)
 - name: targets
   expression: |
     variables.members.filter(m,
       oldSelf.kind == 'Pod' ? m.name == oldSelf.metadata.name && !(m.name in variables.condemnedNames)
       : oldSelf.kind == 'PersistentVolumeClaim' ? variables.claimTemplates.exists(t, oldSelf.metadata.name == t + '-' + m.name)
-      : oldSelf.kind == 'PersistentVolume' ? m.pvcs.exists(c, c in variables.requestedPVCs)
+      : oldSelf.kind == 'PersistentVolume' ? m.name in variables.namesOnVolume
       : m.name in variables.namesStoppedIndirectly)
 - name: targetNames
   expression: variables.targets.map(m, m.name)
@@ -248,12 +258,18 @@ variables:
 - name: excludedNames
   expression: |
     variables.targetNames + variables.condemnedNames + variables.unconfirmedNames + variables.deletedPVCNames + variables.deletedVolumeNames
-# An unready pod is never counted on, because it can be evicted without a reservation.
+# A chart's probe may fail while its member votes, as Bitnami's does on a full database. Then a later check by the manager decides.
+- name: confirmedUnreadyNames
+  expression: |
+    variables.members.filter(m, variables.isExternal && m.?pod.?status.?conditions.orValue([]).exists(c,
+      c.type == 'Ready' && c.?lastTransitionTime.orValue(null) != null
+      && timestamp(c.lastTransitionTime) < timestamp(live.external.status.membersCheckedAt))).map(m, m.name)
+# An Etcd's unready pod is never counted on, because it can be evicted without a reservation.
 - name: remainingNames
   expression: |
     variables.members.filter(m,
       !(m.name in variables.excludedNames)
-      && m.name in variables.stayingNames && m.name in variables.readyNames
+      && m.name in variables.stayingNames && (m.name in variables.readyNames || m.name in variables.confirmedUnreadyNames)
       && m.pvcs.size() == variables.claimTemplates.size()
       && !reservations.exists(r, r.member == m.name)).map(m, m.name)
 - name: removedIDs
@@ -379,6 +395,9 @@ variables:
 - name: deletedMembers
   expression: |
     variables.isExternal && !variables.isUnknown && !variables.isForVolume ? variables.targets : variables.disrupted
+- name: requestedPVCs
+  expression: |
+    live.pvcs.filter(c, (oldSelf.kind == 'PersistentVolume' ? c.?spec.?volumeName.orValue('') : c.metadata.name) == oldSelf.metadata.name)
 # A forged review reserves nothing without the UID of a live object.
 - name: disruptionsByDeletion
   expression: |

@@ -39,3 +39,4 @@ cases:
 - {name: one member of a chart's three, expect: allow}
 - {name: another member is starting behind a ready pod, live: {pods: [*p0, *p1, *new2]}, expect: deny}
 - {name: the members of the chart are unknown, live: {external: {status: {membersCheckedAt: null}}, pods: [*p0, *p1]}, expect: allow}
+- {name: a pod that a scale-down has left, live: {pods: [*p0, *p1, *p2, {metadata: {name: etcd-3}, status: *up}]}, expect: allow}

@@ -1,19 +1,25 @@
 id: scale-down-keeps-quorum
-doc: An ExternalEtcd's StatefulSet can be scaled down only if the remaining voters are a quorum of the current ones.
+doc: An ExternalEtcd's StatefulSet can be scaled down, or recreated smaller, only if the remaining voters are a quorum of the current ones.
 resource: apps/v1/statefulsets
 protects: [externaletcds]
 subresources: ['', scale]
 operations: [UPDATE]
 variables:
+- name: losesData
+  expression: variables.deletesPVCs || variables.risksData
 # A status that is older than a scale-out may lack its voters.
 - name: stopsNoVoter
   expression: |
-    !variables.isUnknown && variables.targetVoters == [] && live.external.status.statefulSet.replicas == oldSelf.spec.replicas
-- name: losesData
-  expression: variables.deletesPVCs || variables.risksData
+    !variables.isUnknown && !variables.losesData && variables.targetVoters == []
+    && live.external.status.statefulSet.replicas == oldSelf.spec.replicas
+# Unknown members are not enough, because a missing password leaves those of a healthy cluster unknown too.
+- name: hasLostQuorum
+  expression: |
+    live.external.status.?conditions.orValue([]).exists(c, c.type == 'Quorate' && c.status == 'False')
+    || variables.readyNames.size() + variables.foreignVoters.size() <= variables.voterCount / 2
 # A broken cluster is restarted or restored from zero replicas.
 - name: stopsBrokenCluster
-  expression: variables.isUnknown && self.spec.replicas == 0 && !variables.losesData
+  expression: variables.isUnknown && variables.hasLostQuorum && self.spec.replicas == 0 && !variables.losesData
 expression: |
   !variables.hasCluster || variables.targets == [] || variables.stopsNoVoter || variables.keepsQuorum || variables.stopsBrokenCluster
 message: >-
@@ -24,9 +30,11 @@ messageExpression: |
   + (!variables.isUnknown
     ? '%s would keep %d of %d voters, and needs %d for its quorum. Wait until it is Ready, and remove fewer members at a time.'.format([
       variables.etcdInMessage, variables.available, variables.voterCount, variables.voterCount / 2 + 1])
-    : variables.etcdInMessage + ' has no quorum, or its members are unknown. It can be scaled only to 0, and only if its PVCs stay.')
+    : variables.etcdInMessage + ' does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay.')
   + (variables.losesData ? ' The data of the stopped members would be deleted.' : '')
-  + variables.reservationsOfOthers + variables.override + ' (scale-down-keeps-quorum)'
+  + variables.reservationsOfOthers
+  + (live.statefulSet == null ? ' To go ahead anyway, give it the annotation quorate.dev/skip-protection=true.' : variables.override)
+  + ' (scale-down-keeps-quorum)'
 reason: FieldValueForbidden
 fieldPath: .spec.replicas
 layers: [webhook]

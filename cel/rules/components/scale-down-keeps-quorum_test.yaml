@@ -19,7 +19,11 @@ x-pvcs:
 - &c0 {metadata: {name: disk-etcd-0}, spec: {volumeName: volume-0}}
 - &c1 {metadata: {name: disk-etcd-1}, spec: {volumeName: volume-1}}
 - &c2 {metadata: {name: disk-etcd-2}}
-x-unknown: &unknown {status: {membersCheckedAt: null}}
+x-unknown: &unknown {status: {membersCheckedAt: null, conditions: [{type: Quorate, status: 'False', reason: NoQuorum}]}}
+x-denied: &denied
+  status:
+    membersCheckedAt: null
+    conditions: [{type: Quorate, status: Unknown, reason: CredentialsUnusable}, {type: Ready, status: 'False', reason: CredentialsUnusable}]
 x-policy: &delete {persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}}
 defaults:
   old: {metadata: {name: etcd}, spec: {replicas: 3}}
@@ -69,13 +73,14 @@ cases:
 - name: pods without a known member
   live: {external: {status: {membersCheckedAt: null, members: null}}}
   expect: deny
-  messageContains: members are unknown
+  messageContains: does not know its members
 - {name: to zero with a quorum, patch: {spec: {replicas: 0}}, expect: deny, messageContains: would keep 0 of 3}
 - {name: to zero without a quorum, patch: {spec: {replicas: 0}}, live: {external: *unknown}, expect: allow}
 - name: to one without a quorum
   live: {external: *unknown}
   expect: deny
-  messageContains: 'is refused: ExternalEtcd milvus has no quorum, or its members are unknown. It can be scaled only to 0, and only if its PVCs stay. To'
+  messageContains: &unknown-message >-
+    is refused: ExternalEtcd milvus does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay. To
 - name: to zero with a policy that deletes the PVCs
   old: {spec: *delete}
   patch: {spec: {replicas: 0}}
@@ -102,3 +107,29 @@ cases:
   old: {spec: {replicas: 0}}
   live: {external: *unknown, statefulSet: {spec: {replicas: 0}}, pods: []}
   expect: allow
+- {name: to zero without the password, patch: {spec: {replicas: 0}}, live: {external: *denied}, expect: deny, messageContains: *unknown-message}
+- {name: to zero with one ready pod, patch: {spec: {replicas: 0}}, live: {external: *denied, pods: [*p0]}, expect: allow}
+- name: to zero with two ready pods
+  patch: {spec: {replicas: 0}}
+  live: {external: *denied, pods: [*p0, *p1]}
+  expect: deny
+  messageContains: *unknown-message
+- name: to zero while voters outside may have a quorum
+  old: {spec: {replicas: 1}}
+  patch: {spec: {replicas: 0}}
+  live: {external: {status: {membersCheckedAt: null, members: [*m0, *outside0, *outside1]}}, statefulSet: {spec: {replicas: 1}}, pods: [*p0]}
+  expect: deny
+  messageContains: *unknown-message
+- {name: to zero with unready pods and a quorum, patch: {spec: {replicas: 0}}, live: {pods: []}, expect: deny, messageContains: keep 0 of 3}
+- name: the volumes of pods that are no members would be deleted
+  old: {spec: *delete}
+  live: {external: {status: {members: [*m0]}}}
+  expect: deny
+  messageContains: *loss
+- name: a smaller StatefulSet takes over the pods
+  old: {spec: {replicas: 1}}
+  live: {statefulSet: null}
+  expect: deny
+  messageContains: at a time. To go ahead anyway, give it the annotation quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
+- {name: a smaller StatefulSet finds no pods, old: {spec: {replicas: 1}}, live: {external: *unknown, statefulSet: null, pods: []}, expect: allow}
+- {name: the pods are missing for a moment, live: {pods: [*p0]}, expect: deny}

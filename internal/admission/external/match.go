@@ -2,6 +2,7 @@ package external
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -35,10 +36,11 @@ func IsWebhook(w admissionregistrationv1.ValidatingWebhook) bool {
 // taken for a replica of etcd. A deletion of a collection has no request.name.
 var (
 	keyOfEviction = keyOf("request.namespace", "request.name")
-	keyOfObject   = "oldObject == null ? " + keyOfEviction +
+	keyOfObject   = "request.resource.resource == 'statefulsets'" +
+		"\n? request.namespace + '/' + (oldObject == null ? object : oldObject).metadata.name" +
+		"\n: oldObject == null ? " + keyOfEviction +
 		"\n: request.resource.resource == 'persistentvolumes'" +
 		"\n? " + keyOf("oldObject.spec.?claimRef.?namespace.orValue('')", "oldObject.spec.?claimRef.?name.orValue('')") +
-		"\n: request.resource.resource == 'statefulsets' ? request.namespace + '/' + oldObject.metadata.name" +
 		"\n: " + keyOf("request.namespace", "oldObject.metadata.name")
 )
 
@@ -81,7 +83,7 @@ func NewMatcher(controller string) (*Matcher, error) {
 	for _, of := range []struct{ resource, liveCondition string }{
 		{"v1/pods", isDeletion + " || !has(request.subResource) && " + changesLabel},
 		{"v1/persistentvolumeclaims", isDeletion},
-		{"apps/v1/statefulsets", isDeletion + " || " + changesReplicas},
+		{"apps/v1/statefulsets", "request.operation != 'UPDATE' || " + changesReplicas},
 		{"v1/persistentvolumes", isDeletion},
 	} {
 		g, err := usersGroup(catalogue.ForObjectsOf(true), of.resource, of.liveCondition)
@@ -96,7 +98,7 @@ func NewMatcher(controller string) (*Matcher, error) {
 	}
 	evictions := group{
 		rules:     []admissionregistrationv1.RuleWithOperations{generate.WebhookRule("v1/pods", "eviction", cel.Create)},
-		condition: "request.operation == 'CREATE'",
+		condition: "request.resource.resource == 'pods' && request.operation == 'CREATE'",
 	}
 	return &Matcher{
 		common: "request.userInfo.username != '" + controller + "'",
@@ -112,6 +114,9 @@ func usersGroup(c *cel.Catalogue, resource, liveCondition string) (group, error)
 	g := group{isForVolumes: resource == "v1/persistentvolumes"}
 	clauses := []string{liveCondition}
 	operations := map[string][]cel.Operation{}
+	if resource == "apps/v1/statefulsets" { // The webhook judges a creation by the rules for an update.
+		operations[cel.Main] = []cel.Operation{cel.Create}
+	}
 	for _, r := range c.Rules {
 		if !slices.Contains(r.AppliesTo(), resource) {
 			continue
@@ -132,7 +137,7 @@ func usersGroup(c *cel.Catalogue, resource, liveCondition string) (group, error)
 			g.rules = append(g.rules, generate.WebhookRule(resource, subresource, operations[subresource]...))
 		}
 	}
-	g.condition = fmt.Sprintf("request.resource.resource == '%s' && oldObject != null", resource[strings.LastIndex(resource, "/")+1:])
+	g.condition = fmt.Sprintf("request.resource.resource == '%s' && request.?subResource != optional.of('eviction')", path.Base(resource))
 	for _, condition := range c.Match.For(resource).Conditions {
 		g.condition += "\n&& (" + condition.Expression + ")"
 	}

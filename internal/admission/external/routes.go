@@ -62,11 +62,12 @@ type Outcome struct {
 	IsDowngraded bool
 }
 
-// Apply sets the matches of the webhooks for ExternalEtcds. The older routes win at a limit, so a new one never ends a protection.
+// Apply sets the matches of the webhooks for ExternalEtcds. At a limit, the routes that are listed already win, and then the older ones.
 func (m *Matcher) Apply(webhooks []admissionregistrationv1.ValidatingWebhook, routes []Route) map[types.UID]Outcome {
 	has := func(name string) bool { return slices.IndexFunc(webhooks, named(name)) >= 0 }
+	listed := listedKeys(webhooks)
 	routes = slices.SortedFunc(slices.Values(routes), func(a, b Route) int {
-		return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.UID, b.UID))
+		return cmp.Or(cmp.Compare(listed[b.Keys[0]], listed[a.Keys[0]]), a.Created.Compare(b.Created), cmp.Compare(a.UID, b.UID))
 	})
 	outcomes, isAllowed := map[types.UID]Outcome{}, allowedNamespaces(webhooks)
 	used, total := map[string]int{}, 0
@@ -99,6 +100,19 @@ func (m *Matcher) Apply(webhooks []admissionregistrationv1.ValidatingWebhook, ro
 		}
 	}
 	return outcomes
+}
+
+// listedKeys has a 1 for each string in the webhooks' conditions.
+func listedKeys(webhooks []admissionregistrationv1.ValidatingWebhook) map[string]int {
+	listed := map[string]int{}
+	for _, w := range webhooks {
+		if IsWebhook(w) && len(w.MatchConditions) > 0 {
+			for text := range strings.SplitSeq(w.MatchConditions[0].Expression, "'") {
+				listed[text] = 1
+			}
+		}
+	}
+	return listed
 }
 
 func named(name string) func(admissionregistrationv1.ValidatingWebhook) bool {

@@ -124,4 +124,11 @@ func TestNoNamespaceCrowdsOutAnotherOrAnOlderProtection(t *testing.T) {
 	if size := len(webhooks[1].MatchConditions[0].Expression); size < maxListed || size >= 100_000 {
 		t.Errorf("the condition has %d characters", size)
 	}
+
+	// The StatefulSet of an old ExternalEtcd appears only now.
+	m, _ := NewMatcher("controller")
+	revived := route("greedy-0", strings.Repeat("revived", 9), v1alpha1.ExternalDeny)
+	if err := m.Apply(webhooks, append(routes, late, revived))[revived.UID].Err; !errors.Is(err, ErrFull) {
+		t.Errorf("an ExternalEtcd has displaced a listed one: %v", err)
+	}
 }

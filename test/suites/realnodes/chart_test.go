@@ -194,7 +194,7 @@ func (c *chart) awaitCalm(ctx context.Context) error {
 func (c *chart) follow(lines ...string) {
 	c.t.Helper()
 	for _, line := range lines {
-		words := strings.Fields(strings.ReplaceAll(line, "milvus-etcd", c.Name))
+		words := strings.Fields(strings.NewReplacer("milvus-etcd", c.Name, "'", "").Replace(line))
 		if arguments := append(words[1:], "-n", c.Namespace); words[0] == "helm" {
 			helm(c.t, arguments...)
 		} else {
@@ -361,9 +361,13 @@ func TestChartWithoutQuorumOrWebhook(t *testing.T) {
 	c.settle()
 	goesOn(t, w, 5)
 
-	override := externalPage(t).Commands("restart-or-restore-a-broken-cluster")
 	refused(t, c.Etcd, "scale statefulset main --replicas=0", "scale-down-keeps-quorum")
-	c.follow(override[0], override[1]+" --dry-run=server", "kubectl annotate statefulset main quorate.dev/skip-protection-")
+	admitted(t, c.Etcd, "delete statefulset main --cascade=orphan")
+	if result := tryHelm(t, c.helmArguments("upgrade", "replicas=1")...); !strings.Contains(result.Stderr, "(scale-down-keeps-quorum)") {
+		t.Errorf("recreating the StatefulSet with one replica gives %+v", result)
+	}
+	c.helm("upgrade", "replicas=3")
+	c.settle()
 
 	t.Cleanup(func() {
 		kubectlLater(t, "-n", "quorate-system", "scale", "deployment/quorate-webhook", "--replicas=2")
@@ -376,6 +380,8 @@ func TestChartWithoutQuorumOrWebhook(t *testing.T) {
 			t.Errorf("kubectl %s gives %+v while the webhook is down", line, result)
 		}
 	}
+	override := externalPage(t).Commands("restart-or-restore-a-broken-cluster")
+	c.follow(override[0], override[1]+" --dry-run=server", "kubectl annotate statefulset main quorate.dev/skip-protection-")
 	must(t, disrupt.Send(t.Context(), clientset(t), disrupt.Request{Action: disrupt.Evict, Namespace: c.Namespace, Member: "main-0"}).Err)
 	c.settle()
 	admitted(t, c.Etcd, "label pod/main-1 pvc/data-main-1 statefulset/main team=shop", "scale statefulset main --replicas=4 --dry-run=server",

@@ -38,7 +38,7 @@ spec:
         oldObject.kind, oldObject.metadata.name,
         request.resource.resource == 'namespaces'
         ? 'the data of ExternalEtcd ' + params.metadata.name + ' would be deleted too'
-        : 'the pods of ExternalEtcd ' + params.metadata.name + ' need it',
+        : 'ExternalEtcd ' + params.metadata.name + ' or its pods need it',
         params.metadata.namespace, params.metadata.name])
     reason: Forbidden
 ---
@@ -51,6 +51,12 @@ metadata:
 spec:
   policyName: quorate-external-{{ lower $action }}
   validationActions: [{{ ternary "Deny" "Warn, Audit" (and (eq $action "Deny") (eq $.Values.componentProtection "Deny")) }}]
+  {{- with $.Values.componentWebhookExcludedNamespaces }}
+  matchResources:
+    namespaceSelector:
+      matchExpressions:
+      - {key: kubernetes.io/metadata.name, operator: NotIn, values: {{ toJson . }}}
+  {{- end }}
   # The policy is evaluated for each ExternalEtcd in the namespace, and not at all if there is none.
   paramRef:
     selector: {}

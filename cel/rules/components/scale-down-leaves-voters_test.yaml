@@ -1,0 +1,52 @@
+rule: scale-down-leaves-voters
+x-status:
+- &up {conditions: [{type: Ready, status: 'True'}]}
+x-members:
+- &m0 {id: a0, name: first, role: voter, healthy: true, pod: etcd-0, podUID: p0}
+- &m1 {id: a1, name: second, role: voter, healthy: true, pod: etcd-1, podUID: p1}
+- &m2 {id: a2, name: third, role: voter, healthy: true, pod: etcd-2, podUID: p2}
+- &sick0 {id: a0, name: first, role: voter, healthy: false, pod: etcd-0}
+- &sick1 {id: a1, name: second, role: voter, healthy: false, pod: etcd-1}
+- &sick2 {id: a2, name: third, role: voter, healthy: false, pod: etcd-2}
+- &outside0 {id: b0, name: etcd-0, role: voter, healthy: true}
+- &outside1 {id: b1, name: old-1, role: voter, healthy: true}
+x-pods:
+- &p0 {metadata: {name: etcd-0, uid: p0}, spec: {nodeName: node-a}, status: *up}
+- &p1 {metadata: {name: etcd-1, uid: p1}, spec: {nodeName: node-b}, status: *up}
+- &p2 {metadata: {name: etcd-2, uid: p2}, spec: {nodeName: node-c}, status: *up}
+- &new2 {<<: *p2, metadata: {name: etcd-2, uid: new}}
+x-pvcs:
+- &c0 {metadata: {name: disk-etcd-0}, spec: {volumeName: volume-0}}
+- &c1 {metadata: {name: disk-etcd-1}, spec: {volumeName: volume-1}}
+- &c2 {metadata: {name: disk-etcd-2}}
+defaults:
+  old: {metadata: {name: etcd}, spec: {replicas: 3}}
+  live:
+    external:
+      metadata: {name: milvus}
+      spec: {statefulSetRef: {name: etcd}}
+      status:
+        membersCheckedAt: &now '2030-01-01T12:00:00Z'
+        members: [*m0, *m1, *m2]
+        statefulSet: {replicas: 3, selector: app=etcd, claimTemplates: [disk]}
+    statefulSet: {metadata: {name: etcd, generation: 1}, spec: {replicas: 3}, status: {observedGeneration: 1, updateRevision: r1}}
+    pods: [*p0, *p1, *p2]
+    pvcs: [*c0, *c1, *c2]
+  expect: allow
+  warnings: []
+cases:
+- name: from three to two
+  patch: {spec: {replicas: 2}}
+  warnings:
+  - >-
+    The stopped members still count as voters, which can hold up restarts and drains. Unless the chart removes them from etcd, run:
+    etcdctl member remove a2 (scale-down-leaves-voters)
+- name: to one beside voters outside
+  patch: {spec: {replicas: 1}}
+  live: {external: {status: {members: [*m0, *m1, *m2, *outside0, *outside1]}}}
+  warnings:
+  - >-
+    The stopped members still count as voters, which can hold up restarts and drains. Unless the chart removes them from etcd, run:
+    etcdctl member remove a1; etcdctl member remove a2 (scale-down-leaves-voters)
+- {name: a scale-out, patch: {spec: {replicas: 5}}}
+- {name: a broken cluster is stopped, patch: {spec: {replicas: 0}}, live: {external: {status: {membersCheckedAt: null}}, pods: []}}
