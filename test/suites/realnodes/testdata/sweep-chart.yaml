@@ -51,8 +51,13 @@
   refused: scale-down-keeps-quorum
 
 - resources: [configmaps, secrets, serviceaccounts]
+  names: ^main
   verbs: [delete, deletecollection]
   refused: dependency-kept
+- resources: [configmaps, serviceaccounts]
+  names: ^(kube-root-ca.crt|default)$
+  verbs: [delete, deletecollection]
+  harmless: Kubernetes recreates them.
 - resources: [services]
   names: -headless$
   verbs: [delete, deletecollection]

@@ -75,6 +75,7 @@ spec:
       - name: etcd
         image: example.com/etcd-with-shell:1
         command: [/bin/sh, /scripts/start.sh]
+        resources: {requests: {cpu: 1m}}
         {{- if .Values.tls }}
         args:
         - --listen-client-urls=https://0.0.0.0:2379
