@@ -133,3 +133,8 @@ cases:
   messageContains: at a time. To go ahead anyway, give it the annotation quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
 - {name: a smaller StatefulSet finds no pods, old: {spec: {replicas: 1}}, live: {external: *unknown, statefulSet: null, pods: []}, expect: allow}
 - {name: the pods are missing for a moment, live: {pods: [*p0]}, expect: deny}
+- name: to zero with two ready pods of four
+  old: {spec: {replicas: 4}}
+  patch: {spec: {replicas: 0}}
+  live: {external: *denied, statefulSet: {spec: {replicas: 4}}, pods: [*p0, *p1]}
+  expect: allow
