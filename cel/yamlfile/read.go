@@ -27,7 +27,7 @@ func Text(data []byte) string { return lineEnds.Replace(plaintext.Decode(data)) 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 // Documents returns those documents of a file in YAML or JSON that have content. Aliases and
-// merge keys are resolved, and each node has its place in the file.
+// merge keys are resolved, so a node can have several parents. Each node has its place in the file.
 func Documents(file string, data []byte) (all []*yaml.Node, _ *SourceError) {
 	text := Text(data)
 	lines := strings.Split(text, "\n")
@@ -39,6 +39,7 @@ func Documents(file string, data []byte) (all []*yaml.Node, _ *SourceError) {
 			return nil, atLine(file, lines, i+1, "the line is UTF-16 or begins with a byte order mark; save the file as plain UTF-8")
 		}
 	}
+	r := newResolver(file, len(text))
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var doc yaml.Node
 		switch err := decoder.Decode(&doc); {
@@ -50,8 +51,7 @@ func Documents(file string, data []byte) (all []*yaml.Node, _ *SourceError) {
 			}
 			return nil, syntax(file, lines, err)
 		}
-		r := resolver{file: file, left: len(text) + maxRepeated}
-		root := r.resolve(doc.Content[0])
+		root, _ := r.resolve(doc.Content[0])
 		if r.problem != nil {
 			return nil, r.problem
 		}
