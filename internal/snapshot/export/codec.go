@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	yamlv3 "go.yaml.in/yaml/v3"
@@ -37,8 +38,9 @@ func isEncoded(data []byte) bool {
 	return bytes.HasPrefix(data, protobufMagic) || bytes.HasPrefix(data, cborMagic) || json.Valid(data)
 }
 
-// decode parses a stored value that is not encrypted, and returns warnings.
-func decode(data []byte) (_ *unstructured.Unstructured, warnings []string, err error) {
+// decode parses a stored value that is not encrypted, and returns warnings. Most objects of a cluster have a controller.
+// With omitsOwned, such an object may get only its labels and owners, because converting the rest is slow.
+func decode(data []byte, omitsOwned bool) (_ *unstructured.Unstructured, warnings []string, err error) {
 	o := &unstructured.Unstructured{}
 	var typed runtime.Object
 	var dropped []string
@@ -56,6 +58,11 @@ func decode(data []byte) (_ *unstructured.Unstructured, warnings []string, err e
 		typed, dropped, err = convertDefinition(o)
 	}
 	if err == nil && typed != nil {
+		if object, ok := typed.(metav1.Object); ok && omitsOwned && metav1.GetControllerOfNoCopy(object) != nil {
+			o.SetLabels(object.GetLabels())
+			o.SetOwnerReferences(object.GetOwnerReferences())
+			return o, nil, nil
+		}
 		o.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed)
 	}
 	if err != nil || o.GetAPIVersion() == "" || o.GetKind() == "" || o.GetName() == "" {
@@ -110,9 +117,20 @@ func unknownFields(message []byte, t reflect.Type, path string) (unknown []strin
 	return unknown
 }
 
-// fieldsOf returns the fields of a message by their numbers, with their JSON names and a dot. It
-// returns none for a scalar, and for a type with an encoding of its own, such as a quantity.
+// knownFields has the result of readFields for each type so far.
+var knownFields sync.Map
+
 func fieldsOf(t reflect.Type) map[protowire.Number]reflect.StructField {
+	fields, ok := knownFields.Load(t)
+	if !ok {
+		fields, _ = knownFields.LoadOrStore(t, readFields(t))
+	}
+	return fields.(map[protowire.Number]reflect.StructField)
+}
+
+// readFields returns the fields of a message by their numbers, with their JSON names and a dot. It
+// returns none for a scalar, and for a type with an encoding of its own, such as a quantity.
+func readFields(t reflect.Type) map[protowire.Number]reflect.StructField {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}

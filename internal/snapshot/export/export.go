@@ -164,7 +164,7 @@ func (e *exporter) add(l location, value []byte) error {
 		e.omit(category, l)
 		return nil
 	}
-	object, warnings, err := e.open(l, value)
+	object, warnings, err := e.open(l, value, !e.Include[Owned])
 	switch {
 	case err == nil && hasSelector && !e.Selector.Matches(labels.Set(object.GetLabels())):
 		return nil
@@ -192,12 +192,12 @@ func (e *exporter) add(l location, value []byte) error {
 	return nil
 }
 
-func (e *exporter) open(l location, value []byte) (*unstructured.Unstructured, []string, error) {
+func (e *exporter) open(l location, value []byte, omitsOwned bool) (*unstructured.Unstructured, []string, error) {
 	plain, err := e.Keys.decrypt(l.key, value)
 	if err != nil {
 		return nil, nil, err
 	}
-	return decode(plain)
+	return decode(plain, omitsOwned)
 }
 
 func (e *exporter) omit(c Category, l location) {

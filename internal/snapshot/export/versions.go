@@ -46,7 +46,8 @@ func (e *exporter) learn(l location, value []byte) {
 		return
 	}
 	var crd apiextensionsv1.CustomResourceDefinition
-	if object, _, err := e.open(l, value); err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &crd) != nil {
+	object, _, err := e.open(l, value, false)
+	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &crd) != nil {
 		return
 	}
 	c := customResource{needsWebhook: crd.Spec.Conversion != nil && crd.Spec.Conversion.Strategy == apiextensionsv1.WebhookConverter}
