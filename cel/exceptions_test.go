@@ -133,7 +133,7 @@ func TestExceptionThatCanMatchNothingIsRefused(t *testing.T) {
 			".expires: must be before the year 10000 in UTC",
 	} {
 		var got string
-		for _, p := range checker.Check(ruletest.AdmissionRule(t, "freeze", spec)) {
+		for _, p := range checker.Check(t.Context(), ruletest.AdmissionRule(t, "freeze", spec)) {
 			got += p.Field + ": " + p.Detail()
 		}
 		if got != want {

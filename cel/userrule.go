@@ -3,6 +3,8 @@ package cel
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -48,6 +50,29 @@ func withID(message, id string) string {
 	return strings.TrimSuffix(message, suffix) + suffix
 }
 
+// Oversized returns the expression with which a rule becomes too large to compile in good time. Its field is that of a rule file.
+func (r *Rule) Oversized() (problem RuleProblem, isOversized bool) {
+	limits := expr.Limits{PerExpression: r.UserSpec == nil} // A rule file can have the variables of its whole folder.
+	add := func(field, name, expression string) {
+		if err := limits.Add(name, expression); err != nil && !isOversized {
+			problem, isOversized = RuleProblem{Field: field, Message: err.Error()}, true
+		}
+	}
+	for i, v := range r.Variables {
+		field := v.Reference() // A shared variable is in another file.
+		if own := i - r.SharedCount(); own >= 0 {
+			field = VariableField(own)
+		}
+		add(field, v.Name, v.Expression)
+	}
+	add("expression", "", r.Expression)
+	add("messageExpression", "", r.MessageExpression)
+	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
+		add(r.Live[name].Field(name), "", cmp.Or(r.Live[name].Name, r.Live[name].Selector))
+	}
+	return problem, isOversized
+}
+
 // actionAudit only records a violation. A rule file cannot have it.
 const actionAudit Action = "audit"
 
@@ -76,7 +101,12 @@ func CompileUserRule(a *v1alpha1.AdmissionRule) *UserRule {
 	if problems := c.Rule.zoneProblems(); len(problems) > 0 {
 		c.Flaw = &problems[0]
 	}
-	if c.gate, c.Err = compileGateRule(c.Rule); c.Err != nil {
+	if problem, ok := c.Rule.Oversized(); ok {
+		c.Err = fmt.Errorf("%s: %s", problem.Field, problem.Message)
+	} else {
+		c.gate, c.Err = compileGateRule(c.Rule)
+	}
+	if c.Err != nil {
 		// The selector still limits the effect of a broken rule, unless it is broken itself.
 		limits := *c.Rule
 		limits.Expression, limits.MessageExpression, limits.Live, limits.Variables = "false", "", nil, nil

@@ -35,8 +35,8 @@ func (r *Rule) VariablesOf(expressions ...string) (used []Variable) {
 	}
 	isRead := map[string]bool{}
 	mark := func(expression string) {
-		for _, found := range expr.References(expression) {
-			isRead[found.Name] = true
+		for _, name := range expr.VariableNames(expression) {
+			isRead[name] = true
 		}
 	}
 	for _, expression := range expressions {

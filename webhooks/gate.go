@@ -144,7 +144,7 @@ func (g *Gate) verdict(ctx context.Context, b budget, review *reviewRequest) (*a
 		return nil, err
 	}
 	if res.isRule {
-		return g.checkRule(review, r, res)
+		return g.checkRule(ctx, review, r, res)
 	}
 	r.IsController, r.IsExternal = g.controller.is(r.User), review.isExternal && res.builtIn != ""
 	if r.IsExternal && r.Operation == cel.Create { // A new StatefulSet stops the orphaned pods that it does not want, as a scale-down does.

@@ -15,7 +15,7 @@ import (
 // UserRules is what the gate needs for AdmissionRules, beside their verdicts.
 type UserRules interface {
 	// Check returns the reasons to refuse a new or changed rule.
-	Check(*v1alpha1.AdmissionRule) []cel.RuleProblem
+	Check(context.Context, *v1alpha1.AdmissionRule) []cel.RuleProblem
 	// Warnings returns the mistakes that do not keep a rule from being stored.
 	Warnings(*v1alpha1.AdmissionRule) []cel.RuleProblem
 	// NamespaceLabels returns the labels that a rule's namespaceSelector is compared with.
@@ -29,7 +29,7 @@ const audited cel.Outcome = "audit"
 const invalidRule = "invalid-rule"
 
 // checkRule admits whatever leaves the spec as it is, so that a bad rule can always be deleted.
-func (g *Gate) checkRule(review *reviewRequest, r *cel.Request, res resource) (*admissionv1.AdmissionResponse, error) {
+func (g *Gate) checkRule(ctx context.Context, review *reviewRequest, r *cel.Request, res resource) (*admissionv1.AdmissionResponse, error) {
 	if g.userRules == nil {
 		return nil, refuse(unknownResource, "AdmissionRules are refused because this webhook does not enforce them")
 	}
@@ -40,7 +40,7 @@ func (g *Gate) checkRule(review *reviewRequest, r *cel.Request, res resource) (*
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(r.Object, rule); err != nil {
 			return nil, refuse(badObject, "the AdmissionRule cannot be decoded: %v", err)
 		}
-		for _, p := range g.userRules.Check(rule) {
+		for _, p := range g.userRules.Check(ctx, rule) {
 			findings = append(findings, cel.Finding{Rule: invalidRule, Outcome: cel.Deny, Field: p.Field, Message: text(invalidRule, "%s", p.Detail())})
 		}
 		if len(findings) == 0 {

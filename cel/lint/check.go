@@ -4,6 +4,7 @@ package lint
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -38,8 +39,12 @@ type RuleChecker struct {
 
 // Check returns the problems of a rule that has passed schema validation. It finds unknown fields and
 // wrong types in the expressions, and limits their estimated cost as the API server does for a CRD rule.
-func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
+// A context that has ended is a problem too.
+func (c RuleChecker) Check(ctx context.Context, a *v1alpha1.AdmissionRule) []cel.RuleProblem {
 	r := cel.FromAdmissionRule(a)
+	if problem, ok := r.Oversized(); ok {
+		return cel.InSpec([]cel.RuleProblem{problem})
+	}
 	problems := validateUserRule(c.BuiltIn, r)
 	if len(problems) > 0 {
 		return problems
@@ -50,19 +55,19 @@ func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []cel.RuleProblem {
 	}
 	withoutVariables := *x // The objects are read before any variable is known.
 	for i, v := range r.Variables {
-		if problems = x.declare(fmt.Sprintf("spec.variables[%d].expression", i), v); len(problems) > 0 {
+		if problems = x.declare(ctx, fmt.Sprintf("spec.variables[%d].expression", i), v); len(problems) > 0 {
 			return problems // Every expression that reads the variable would be reported too.
 		}
 	}
-	problems = x.check("spec.expression", r.Expression, celgo.BoolType)
+	problems = x.check(ctx, "spec.expression", r.Expression, celgo.BoolType)
 	if strings.TrimSpace(r.MessageExpression) != "" {
-		problems = append(problems, x.check("spec.messageExpression", r.MessageExpression, celgo.StringType)...)
+		problems = append(problems, x.check(ctx, "spec.messageExpression", r.MessageExpression, celgo.StringType)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
 		if read := r.Live[name]; read.Name != "" {
-			problems = append(problems, withoutVariables.check("spec.live."+name+".name", read.Name, celgo.StringType)...)
+			problems = append(problems, withoutVariables.check(ctx, "spec.live."+name+".name", read.Name, celgo.StringType)...)
 		} else if read.Selector != "" {
-			problems = append(problems, withoutVariables.check("spec.live."+name+".selector", read.Selector, celgo.StringType)...)
+			problems = append(problems, withoutVariables.check(ctx, "spec.live."+name+".selector", read.Selector, celgo.StringType)...)
 		}
 	}
 	if len(problems) > 0 {
@@ -159,14 +164,14 @@ func (c RuleChecker) objectType(resource string) (*apiservercel.DeclType, error)
 	return model.SchemaDeclType(structural, false).MaybeAssignTypeName(crd.Spec.Names.Kind), nil
 }
 
-func (x *typeChecker) check(field, expression string, want *celgo.Type) []cel.RuleProblem {
-	_, _, problems := x.compile(field, expression, want)
+func (x *typeChecker) check(ctx context.Context, field, expression string, want *celgo.Type) []cel.RuleProblem {
+	_, _, problems := x.compile(ctx, field, expression, want)
 	return problems
 }
 
 // declare checks a variable, and makes it known to the later expressions.
-func (x *typeChecker) declare(field string, v cel.Variable) []cel.RuleProblem {
-	checked, cost, problems := x.compile(field, v.Expression, nil)
+func (x *typeChecker) declare(ctx context.Context, field string, v cel.Variable) []cel.RuleProblem {
+	checked, cost, problems := x.compile(ctx, field, v.Expression, nil)
 	if len(problems) > 0 {
 		return problems
 	}
@@ -214,7 +219,12 @@ func (x *typeChecker) boundOf(e ast.Expr) *apiservercel.DeclType {
 }
 
 // compile returns an expression with its estimated cost, which includes that of the declared variables. A nil want accepts any type.
-func (x *typeChecker) compile(field, expression string, want *celgo.Type) (_ *celgo.Ast, cost uint64, problems []cel.RuleProblem) {
+func (x *typeChecker) compile(
+	ctx context.Context, field, expression string, want *celgo.Type,
+) (_ *celgo.Ast, cost uint64, problems []cel.RuleProblem) {
+	if err := ctx.Err(); err != nil {
+		return nil, 0, []cel.RuleProblem{{Field: field, Message: "the expression was not checked: " + err.Error()}}
+	}
 	if problem, ok := cel.UndefinedVariable(expression, x.variables); ok {
 		problem.Field = field
 		return nil, 0, []cel.RuleProblem{problem}

@@ -75,7 +75,7 @@ func TestRuleChecker(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var got string
-			if problems := checker.Check(ruletest.AdmissionRule(t, tt.name, tt.spec)); len(problems) > 0 {
+			if problems := checker.Check(t.Context(), ruletest.AdmissionRule(t, tt.name, tt.spec)); len(problems) > 0 {
 				got = problems[0].Field + ": " + problems[0].Detail()
 			}
 			if !strings.HasPrefix(got, tt.want) || tt.want == "" && got != "" {

@@ -71,6 +71,9 @@ func liveProblems(c *cel.Catalogue) []error {
 }
 
 func ruleProblems(r *cel.Rule) []string {
+	if problem, ok := r.Oversized(); ok {
+		return []string{problem.Field + ": " + problem.Message}
+	}
 	return slices.Concat(nameProblems(r), variableProblems(r), textProblems(r), layerProblems(r), scopeProblems(r))
 }
 

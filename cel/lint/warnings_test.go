@@ -121,7 +121,7 @@ func TestGuards(t *testing.T) {
 	} {
 		t.Run(tt.expression, func(t *testing.T) {
 			rule := ruletest.AdmissionRule(t, "r", tt.spec+fmt.Sprintf("expression: %q", tt.expression))
-			if problems := checker.Check(rule); problems != nil {
+			if problems := checker.Check(t.Context(), rule); problems != nil {
 				t.Fatal(problems)
 			}
 			var got []string
@@ -136,7 +136,7 @@ func TestGuards(t *testing.T) {
 			}
 			guarded := ruletest.AdmissionRule(t, "r", tt.spec+fmt.Sprintf("expression: %q", tt.want+" == "+tt.want))
 			guarded.Spec.MessageExpression = ""
-			if problems := append(checker.Check(guarded), checker.Warnings(guarded)...); problems != nil {
+			if problems := append(checker.Check(t.Context(), guarded), checker.Warnings(guarded)...); problems != nil {
 				t.Errorf("the guarded form has the problems %v", problems)
 			}
 		})
@@ -187,7 +187,8 @@ func TestZonesInBranches(t *testing.T) {
 	} {
 		const spec = "variables: [{name: v, expression: %q}]\nexpression: %q"
 		rule, got := ruletest.AdmissionRule(t, "r", fmt.Sprintf(spec, tt.variable, "now.getHours("+tt.zone+") > 0")), ""
-		for kind, problems := range map[string][]cel.RuleProblem{"refusal": checker.Check(rule), "warning": checker.Warnings(rule)} {
+		found := map[string][]cel.RuleProblem{"refusal": checker.Check(t.Context(), rule), "warning": checker.Warnings(rule)}
+		for kind, problems := range found {
 			for _, p := range problems {
 				message, _, _ := strings.Cut(p.Message, ";")
 				got += fmt.Sprintf("%s at %d: %s", kind, p.Column, message)

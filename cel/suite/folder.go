@@ -51,6 +51,17 @@ func LoadFolder(fsys fs.FS, dir string) (*Folder, error) {
 // LoadFolderWith is LoadFolder with CRDs from elsewhere; nil means those that
 // policy.yaml names.
 func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResourceDefinition) (*Folder, error) {
+	f, err := loadRules(fsys, dir, crds)
+	if err != nil {
+		return nil, err
+	}
+	return f, f.loadCases(fsys)
+}
+
+// LoadRules is LoadFolder without the cases.
+func LoadRules(fsys fs.FS, dir string) (*Folder, error) { return loadRules(fsys, dir, nil) }
+
+func loadRules(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResourceDefinition) (*Folder, error) {
 	dir = yamlfile.FolderOf(fsys, dir)
 	f := &Folder{Dir: dir}
 	var err error
@@ -92,7 +103,7 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 	if f.kinds, err = standin.KindsOf(f.Catalogue.Group, f.CRDs); err != nil {
 		return nil, err
 	}
-	return f, f.loadCases(fsys)
+	return f, nil
 }
 
 // readCRDs returns the CRDs that policy.yaml names. Without any, rules for Quorate's kinds get
@@ -179,7 +190,11 @@ func (f *Folder) checkResources(rule *cel.Rule) error {
 
 // caseFileOf is the file of a rule's cases, which need not be there.
 func caseFileOf(fsys fs.FS, ruleFile string) string {
-	file, _ := yamlfile.Find(fsys, yamlfile.Stem(ruleFile)+yamlfile.CasesSuffix, yamlfile.Cases)
+	dir, stem := path.Split(yamlfile.Stem(ruleFile) + yamlfile.CasesSuffix)
+	file, isBeside := yamlfile.Find(fsys, dir+stem, yamlfile.Cases)
+	if apart, ok := yamlfile.Find(fsys, path.Join(dir, yamlfile.CasesDir, stem), yamlfile.Cases); ok && !isBeside {
+		return apart
+	}
 	return file
 }
 

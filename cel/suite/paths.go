@@ -131,6 +131,9 @@ func findBelow(fsys fs.FS, root, pattern string, found map[string]*Target) error
 			return fs.SkipDir
 		case !d.IsDir() && !slices.Contains(dirs, path.Dir(p)) && marksFolder(fsys, p):
 			dirs = append(dirs, path.Dir(p))
+			if path.Base(path.Dir(p)) == yamlfile.CasesDir && path.Dir(p) != root { // A rule without cases must be reported too.
+				return addDirectory(fsys, yamlfile.FolderOf(fsys, path.Dir(p)), found)
+			}
 			return addDirectory(fsys, path.Dir(p), found)
 		}
 		return nil
@@ -157,6 +160,9 @@ func marksFolder(fsys fs.FS, p string) bool {
 	rule, ok := strings.CutSuffix(yamlfile.Stem(p), yamlfile.CasesSuffix)
 	if !ok || yamlfile.RoleOf(fsys, p) != yamlfile.Cases {
 		return false
+	}
+	if dir := path.Dir(p); path.Base(dir) == yamlfile.CasesDir && yamlfile.FolderOf(fsys, dir) != dir {
+		rule = path.Join(path.Dir(dir), path.Base(rule))
 	}
 	_, found := yamlfile.Find(fsys, rule, yamlfile.Rule)
 	return found || testsManifest(fsys, p, rule)

@@ -144,16 +144,17 @@ func TestCheck(t *testing.T) {
 		fails       bool
 		want        string
 	}{
-		{"a warning", etcd + "  replicas: 3\n  etcd: {auth: {}}", false, "WARN   in.yaml:1:1: spec.etcd.auth has neither users"},
+		{"a warning", test + etcd + "  replicas: 3\n  etcd: {auth: {}}", false, "WARN   in.yaml:3:1: spec.etcd.auth has neither users"},
 		{"a transition rule is no skip", test + etcd + "  replicas: 3", false, "2 passed"},
 		{"a built-in rule", etcd + "  replicas: 3\n  storage: {size: 1Mi}", true, "FAIL  in.yaml:6:13: Etcd orders  (rules deny)\n      rules: spec.storage.size: "},
 		{"an unknown field", etcd + "  replica: 3", true, `schema: unknown field "spec.replica"`},
 		{"a required field", "{apiVersion: quorate.dev/v1alpha1, kind: EtcdBackup, metadata: {name: a}, spec: {}}", true, "schema: spec.etcdRef: Required value"},
 		{"no name", "{apiVersion: v1, kind: ConfigMap}", true, "schema: metadata.name: Required value"},
-		{"an unknown namespace", etcd + "  replicas: 3", false, "not checked without the manifest of the Namespace: production-baseline"},
+		{"an unknown namespace", etcd + "  replicas: 3", true, "not checked without the manifest of the Namespace: production-baseline"},
 		{"an own rule that decides", production + etcd + "  replicas: 3\n  etcd: {insecure: true}", true,
 			"A production Etcd needs TLS and a backup."},
-		{"an own rule that reads", production + etcd + "  replicas: 3\n  etcd: {tls: {}}", false, "not checked without the live state: production-baseline"},
+		{"an own rule that reads", production + etcd + "  replicas: 3\n  etcd: {tls: {}}", true,
+			"A production Etcd needs TLS and a backup."},
 		{"a policy", test + deployment, true, "rules: At most 3 replicas are allowed. (policy replica-limit)"},
 		{"a policy elsewhere", production + deployment, false, "2 passed"},
 		{"a CRD's rule", "{apiVersion: example.com/v1, kind: Queue, metadata: {name: a}, spec: {min: 11}}", true, "rules: spec: failed rule: self.min <= self.max"},
@@ -183,7 +184,8 @@ func TestCheckRefusesOnlyWhatAClusterWould(t *testing.T) {
 ---
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, labels: {team: shop}}}`
 	for _, tt := range []struct{ rules, match, want string }{
-		{"p", "{}", "not checked without their parameters: replica-limit; add them with --rules\nskipped: 1 object, 1 rule\n1 passed"},
+		{"p", "{}", "not checked without their parameters: replica-limit; add them with --rules\n" +
+			"skipped: 0 objects, 1 rule\n1 passed, 1 failed"},
 		{"r", "{labels: {team: '*'}}", "No. (never)\n1 passed"},
 		{"r", "{labels: {team: billing}}", "2 passed"},
 		{"r", "{conditions: [{name: a, expression: 'false'}]}", "for their match conditions: never\nskipped: 0 objects, 1 rule\n2 passed"},

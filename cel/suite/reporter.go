@@ -20,6 +20,19 @@ import (
 type Reporter struct {
 	FS     fs.FS
 	Report *results.Report
+	// isReported keeps a problem from being repeated, such as one in the defaults of many cases.
+	isReported map[results.Problem]bool
+}
+
+// NewReporter returns a reporter with an empty report. Its copies share that report.
+func NewReporter(fsys fs.FS) Reporter {
+	return Reporter{FS: fsys, Report: &results.Report{Cases: []results.CaseResult{}}, isReported: map[results.Problem]bool{}}
+}
+
+func (r *Reporter) addOnce(list *[]results.Problem, p results.Problem) {
+	if !r.isReported[p] {
+		*list, r.isReported[p] = append(*list, p), true
+	}
 }
 
 func (r *Reporter) Problems(file string, err error) {
@@ -28,17 +41,12 @@ func (r *Reporter) Problems(file string, err error) {
 		if at.Line == 0 {
 			at = manifestfile.Locate(r.FS, at, message)
 		}
-		p := results.Problem{Kind: results.KindFile, At: at, Message: message}
-		if !slices.Contains(r.Report.Problems, p) { // defaults are in many cases
-			r.Report.Problems = append(r.Report.Problems, p)
-		}
+		r.addOnce(&r.Report.Problems, results.Problem{Kind: results.KindFile, At: at, Message: message})
 	}
 }
 
 func (r *Reporter) Warn(at manifestfile.Position, message string) {
-	if p := (results.Problem{Kind: results.KindWarning, At: at, Message: message}); !slices.Contains(r.Report.Notes, p) {
-		r.Report.Notes = append(r.Report.Notes, p)
-	}
+	r.addOnce(&r.Report.Notes, results.Problem{Kind: results.KindWarning, At: at, Message: message})
 }
 
 // Review reports what a cluster would refuse in the manifests that define rules, and returns those

@@ -34,9 +34,10 @@ func Run(ctx context.Context, fsys fs.FS, targets []Target, o Options) (*results
 	if o.Progress == nil {
 		o.Progress = func(string, ...any) {}
 	}
-	report := &results.Report{Cases: []results.CaseResult{}}
+	reporter := NewReporter(fsys)
+	report := reporter.Report
 	for _, target := range targets {
-		r := runner{Reporter: Reporter{FS: fsys, Report: report}, target: target, options: o}
+		r := runner{Reporter: reporter, target: target, options: o}
 		if err := r.run(ctx); err != nil {
 			return nil, fmt.Errorf("test %s: %w", target.Dir, err)
 		}

@@ -1,10 +1,13 @@
 package suite
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"slices"
 	"sync"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -70,7 +73,7 @@ func (o *UserRule) check(fsys fs.FS) error {
 	if err != nil {
 		return err
 	}
-	found := checker.Check(o.Object)
+	found := checker.Check(context.Background(), o.Object)
 	if o.UnknownZones = checker.UnknownZones(o.Object); slices.Equal(found, o.UnknownZones) {
 		return nil
 	}
@@ -94,8 +97,8 @@ var RuleChecker = sync.OnceValues(func() (lint.RuleChecker, error) {
 	return lint.RuleChecker{BuiltIn: builtIn, CRDs: crds}, err
 })
 
-// ReadUserRules returns the AdmissionRules of a folder.
-func ReadUserRules(fsys fs.FS, dir string) ([]*cel.Rule, error) {
+// ReadUserRules returns the AdmissionRules of a folder. With a name, it reads only that rule.
+func ReadUserRules(fsys fs.FS, dir, name string) ([]*cel.Rule, error) {
 	policy, settings, err := readPolicy(fsys, dir)
 	if err != nil {
 		return nil, err
@@ -103,6 +106,9 @@ func ReadUserRules(fsys fs.FS, dir string) ([]*cel.Rule, error) {
 	l, err := readLibrary(fsys, dir, policy, settings)
 	if err != nil {
 		return nil, err
+	}
+	if name != "" {
+		l = &standin.Library{Manifests: slices.DeleteFunc(l.Manifests, func(m manifestfile.Manifest) bool { return m.Name() != name })}
 	}
 	own, err := UserRules(l, fsys)
 	if err != nil {
@@ -123,10 +129,19 @@ func rulesOf(own []*UserRule) (all []*cel.Rule) {
 func UserRuleFolder(rule *cel.Rule) (*Folder, error) {
 	f := &Folder{Catalogue: &cel.Catalogue{Group: v1alpha1.Group, Rules: []*cel.Rule{rule}}}
 	f.Policy.Controller = QuorateController
-	crds, err := standin.QuorateCRDs()
-	if err != nil {
-		return nil, err
+	resources := []string{rule.Resource}
+	for _, read := range rule.Live {
+		resources = append(resources, read.Resource)
 	}
+	var crds []*apiextensionsv1.CustomResourceDefinition
+	for _, resource := range slices.Compact(slices.Sorted(slices.Values(resources))) {
+		if crd, err := standin.QuorateCRD(resource); err != nil {
+			return nil, err
+		} else if crd != nil { // Testing the rule reports an unknown resource.
+			crds = append(crds, crd)
+		}
+	}
+	var err error
 	if f.CRDs, err = generate.Inject(f.Catalogue, crds); err != nil {
 		return nil, err
 	}

@@ -30,6 +30,9 @@ const (
 // CasesSuffix ends the name of a file of cases, before its ending.
 const CasesSuffix = "_test"
 
+// CasesDir is a subdirectory for a folder's cases. kubectl apply -f DIR does not read it, and would refuse them.
+const CasesDir = "tests"
+
 // Stem is a file's name without its ending.
 func Stem(file string) string { return strings.TrimSuffix(file, path.Ext(file)) }
 
@@ -111,14 +114,32 @@ func SettingsOf(fsys fs.FS, dir string) string {
 	return file
 }
 
-// Dirs returns the directories that have a folder's files: its own, and the subdirectories that its settings list under folders.
+// Dirs returns the directories that have a folder's files: its own, the subdirectories that its settings list under folders,
+// and CasesDir if that has only cases.
 func Dirs(fsys fs.FS, dir string) []string {
 	data, _ := fs.ReadFile(fsys, SettingsOf(fsys, dir)) // Loading the settings reports why they cannot be read.
 	dirs := []string{dir}
 	for _, name := range Field(First(data), "folders").Content {
 		dirs = append(dirs, path.Join(dir, name.Value))
 	}
+	if cases := path.Join(dir, CasesDir); !slices.Contains(dirs, cases) && hasOnlyCases(fsys, cases) {
+		dirs = append(dirs, cases)
+	}
 	return dirs
+}
+
+// hasOnlyCases is false for a directory with rules or manifests, which is a folder of its own.
+func hasOnlyCases(fsys fs.FS, dir string) (found bool) {
+	entries, _ := fs.ReadDir(fsys, dir) // Most folders have no such directory.
+	for _, entry := range entries {
+		switch RoleOf(fsys, path.Join(dir, entry.Name())) {
+		case Cases:
+			found = true
+		case Rule, Settings, Manifest:
+			return false
+		}
+	}
+	return found
 }
 
 // FolderOf returns the folder that a directory's files belong to: the parent if its settings list the directory, or else dir itself.

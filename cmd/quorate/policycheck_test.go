@@ -187,17 +187,15 @@ func TestSubdirectories(t *testing.T) {
 	nested := policyFiles{"r/a/no-shrink.yaml": savedRule, "r/a/no-shrink_test.yaml": savedCases, "r/a/crds/w.yaml": savedCRD, "r/a/policy.yaml": "{group: example.com, controller: c}"}
 	rules := policyFiles{"r/queue.yaml": queueCRD, "r/sub/limit.yaml": limitPolicy, "r/empty/notes.md": "", "r/testdata/x.yaml": "a: b"}
 	runPolicyCommands(t, []policyRun{
-		{"inputs", inputs, "check --rules limit.yaml t", 0, "not checked without reading subdirectories: t/sub;"},
-		{"inputs, strictly", inputs, "check --strict --rules limit.yaml t", 1, "ERROR t/sub:"},
+		{"inputs", inputs, "check --rules limit.yaml t", 1, "too many"},
 		{"inputs below", inputs, "check --rules limit.yaml t/...", 1, "too many"},
 		{"both named", inputs, "check --strict t t/sub", 0, "2 passed"},
-		{"rules", rules, "check --rules r web.yaml", 0, "reading subdirectories: r/sub;"},
-		{"rules, strictly", rules, "check --strict --rules r web.yaml", 1, "ERROR r/sub:"},
+		{"rules", rules, "check --rules r web.yaml", 1, "too many"},
 		{"rules below", rules, "check --rules r/... web.yaml", 1, "too many"},
 		{"a list of rules", nested, "rules --rules r/...", 0, "no-shrink widgets"},
 		{"an explanation", nested, "explain --rules r/... -f r/a/no-shrink_test.yaml --case more", 0, "webhook allow"},
 		{"a manifest named like cases", policyFiles{"t/a.yaml": configMap, "t/smoke_test.yaml": webDeployment}, "check --rules limit.yaml t", 1, "too many"},
-		{"a broken binding", policyFiles{"r/q.yaml": queueCRD, "r/b.yml": bindingWith("[")}, "check --strict --rules r web.yaml", 1, "ERROR r/b.yml"},
+		{"a broken binding", policyFiles{"r/q.yaml": queueCRD, "r/b.yml": bindingWith("[")}, "check --rules r web.yaml", 1, "ERROR r/b.yml"},
 	})
 }
 
@@ -209,7 +207,7 @@ func TestRequestingUser(t *testing.T) {
 		{"a word in the message", limitWith("too many", "ask the authorizer team"), checkWeb, 1, "ask the authorizer team"},
 		{"a word in a string", limitWith(expression, expression+" || request.name == 'request.userInfo namespaceObject'"), checkWeb, 1, "too many"},
 		{"the user in a message", limitWith("message: too many", `messageExpression: "'no, ' + request.userInfo.username"`), checkWeb, 1, "no, "},
-		{"no user", byGroup, checkWeb, 0, "the requesting user: limit; set --as skipped: 1 object, 1 rule 0 passed"},
+		{"no user", byGroup, checkWeb, 1, "the requesting user: limit; set --as skipped: 0 objects, 1 rule 0 passed"},
 		{"no user, strictly", byGroup, checkWeb + " --strict", 1, "set --as"},
 		{"a user outside the group", byGroup, checkWeb + " --as bob", 1, "too many"},
 		{"a user in the group", byGroup, checkWeb + " --strict --as bob --as-group ops", 0, "1 passed"},
@@ -369,7 +367,7 @@ func TestUpdates(t *testing.T) {
 		{"a real status", change(with(base, "name: a", "name: a, resourceVersion: '7'")+"status: {space: {volume: 10Gi}}", etcd("12Gi", "version: 3.5.30")), command, 0, "1 passed"},
 		{"another namespace", change(with(base, "name: a", "name: a, namespace: b"), etcd("12Gi", "")), command, 0, "a request to delete them: Etcd b/a"},
 		{"the default namespace", change(with(base, "name: a", "name: a, namespace: b"), etcd("12Gi", "")), command + " -n b", 1, "Reducing"},
-		{"an unread directory", policyFiles{"base/a.yaml": configMap, "base/sub/x.yaml": base, "in.yaml": base}, checkIn + " --strict --old base", 1, "ERROR base/sub:"},
+		{"a subdirectory", change(base, etcd("12Gi", "version: 3.5.30")), checkIn + " --old base", 1, "Reducing"},
 		{"a missing directory", change(base, base), checkIn + " --old bse/...", 2, "--old:"},
 		{"a broken file", change("a: [", base), command, 1, "ERROR base/sub/x.yaml:1"},
 		{"an empty file", change("", base), command, 1, "the file has no old manifest"},

@@ -52,7 +52,7 @@ func TestExceptionsInACheck(t *testing.T) {
 		{"no user", shop, command, 1, "the exception test of rule mine admits this request for some users; set --as"},
 		{"no user is not the user of the cases", limited(fiveMembers, "users: [alice@example.com]"), command, 1, "Not now. (mine)"},
 		{"by name", limited(fiveMembers, "namespaces: [default], names: [orders]"), command, 0, usedException},
-		{"the live state is not needed", limited("facts.lastVerifiedBackup < now", "names: [orders]"), command, 0, usedException},
+		{"the live state is not needed", limited("facts.lastVerifiedBackup > now", "names: [orders]"), command, 0, usedException},
 		{"a built-in rule still applies", func() policyFiles {
 			files := limited(fiveMembers, "names: [orders]")
 			files["in.yaml"] += "  storage: {size: 1Mi}\n"

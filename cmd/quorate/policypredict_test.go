@@ -105,7 +105,7 @@ func TestSkippedRulesOfAnUpdate(t *testing.T) {
 	const command = "check --old old.yaml in.yaml"
 	runPolicyCommands(t, []policyRun{
 		{"unchanged", policyFiles{"old.yaml": ordersEtcd, "in.yaml": ordersEtcd}, command, 0, "in.yaml 1 case 1 passed"},
-		{"changed", scaled, command, 0, "rules, for Etcd default/orders; -v lists them"},
+		{"changed", scaled, command, 0, " built-in rules; -v lists them"},
 		{"verbose", scaled, command + " -v", 0, "scale-out-blocked"},
 		{"data", scaled, command + " -o json", 0, "scale-out-blocked"},
 	})
@@ -113,7 +113,8 @@ func TestSkippedRulesOfAnUpdate(t *testing.T) {
 
 func TestHelmOutputNamesItsTemplates(t *testing.T) {
 	const source = "---\n# Source: shop/templates/%s.yaml\n%s"
-	piped := fmt.Sprintf(source, "empty", "") + fmt.Sprintf(source, "web", configMap) + "---\n{apiVersion: v1, kind: Pod, spec: 1}\n" +
+	piped := "Pulled: registry.example.com/shop:1.0.0\nDigest: sha256:0123\n" +
+		fmt.Sprintf(source, "empty", "") + fmt.Sprintf(source, "web", configMap) + "---\n{apiVersion: v1, kind: Pod, spec: 1}\n" +
 		fmt.Sprintf(source, "web", with(webDeployment, "9", "x"))
 	report, err := manifestcheck.Check(t.Context(), suite.HostFS{}, manifestcheck.Input{Name: "-", Data: []byte(piped)}.ByTemplate(), manifestcheck.CheckOptions{})
 	check(t, err)
@@ -121,7 +122,7 @@ func TestHelmOutputNamesItsTemplates(t *testing.T) {
 	for _, c := range report.Cases {
 		got = append(got, c.At.String())
 	}
-	if want := "-:7:29 shop/templates/web.yaml:1:1 shop/templates/web.yaml:7:3"; strings.Join(got, " ") != want || report.Problems != nil {
+	if want := "-:9:29 shop/templates/web.yaml:1:1 shop/templates/web.yaml:7:3"; strings.Join(got, " ") != want || report.Problems != nil {
 		t.Errorf("got %v and the problems %v, want %s", got, report.Problems, want)
 	}
 }

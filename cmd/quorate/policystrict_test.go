@@ -35,7 +35,8 @@ func TestFindingParameters(t *testing.T) {
 		{"no CRD, and a refusal", files(with(custom, "'10'", "'3'"), web), checkIn, 1, "too many"},
 
 		{"no namespace", files(required+limits("name: limits", 10), inProd), strictIn, 1, "the namespace of their parameters: limit"},
-		{"no namespace, leniently", files(required+limits("name: limits", 10), inProd), checkIn, 0, "skipped: 1 object"},
+		{"no namespace, by default", files(required+limits("name: limits", 10), inProd), checkIn, 1,
+			"the namespace of their parameters: limit"},
 		{"no namespace, and a refusal", files(optional+limits("name: limits", 3), inProd), checkIn, 1, "too many"},
 		{"the namespace of the flag", files(required+limits("name: limits", 10), inProd), strictIn + " -n prod", 0, "1 passed"},
 
@@ -70,7 +71,7 @@ func TestRulesThatAreNotRead(t *testing.T) {
 	kustomized := func(text string) policyFiles {
 		return policyFiles{"r/q.yaml": queueCRD, "r/kustomization.yaml": text}
 	}
-	const command = "check --strict --rules r web.yaml"
+	const command = "check --rules r web.yaml"
 	nested := policyFiles{"r/q.yaml": queueCRD, "r/sub/a.yaml": configMap, "r/sub/b.yaml": with(limitPolicy, "<= 3", "<= 9")}
 	runPolicyCommands(t, []policyRun{
 		{"a patch", kustomized("resources: [q.yaml]\npatches: [{path: p}]"), command, 1, "ERROR r/kustomization.yaml:1:1: not checked without running Kustomize"},
@@ -79,11 +80,11 @@ func TestRulesThatAreNotRead(t *testing.T) {
 		{"a named kustomization", kustomized("{apiVersion: kustomize.config.k8s.io/v1beta1, kind: Kustomization, namePrefix: a}"),
 			"check --strict --rules r/q.yaml --rules r/kustomization.yaml web.yaml", 1, "running Kustomize"},
 		{"only a list", kustomized("resources: [q.yaml]"), command, 0, "1 passed"},
-		{"one file of a subdirectory", nested, command + " --rules r/sub/a.yaml", 1, "reading subdirectories: r/sub"},
 		{"each file of a subdirectory", nested, command + " --rules r/sub/a.yaml --rules r/sub/b.yaml", 0, "1 passed"},
 		{"the subdirectory", policyFiles{"r/q.yaml": queueCRD, "r/sub/a.yaml": configMap, "r/sub/testdata/a.yaml": configMap}, command + " --rules r/sub/...", 0, "1 passed"},
 		{"CRDs", policyFiles{"r/a.yaml": configMap, "r/crds/q.yaml": queueCRD}, command, 0, "1 passed"},
-		{"a policy among the CRDs", policyFiles{"r/a.yaml": configMap, "r/crds/q.yaml": queueCRD + "---\n" + limitPolicy}, command, 1, "reading subdirectories: r/crds"},
+		{"a policy among the CRDs", policyFiles{"r/a.yaml": configMap, "r/crds/q.yaml": queueCRD + "---\n" + limitPolicy},
+			command, 1, "too many"},
 	})
 }
 
@@ -122,7 +123,7 @@ func TestDoubtfulInputs(t *testing.T) {
 	runPolicyCommands(t, []policyRun{
 		{"an object twice", twice, "check web.yaml in.yaml", 0, "skipped: 1 object, 0 rules 1 passed"},
 		{"an object twice, strictly", twice, "check --strict web.yaml in.yaml", 1, "Deployment default/web (web.yaml:1:1 and in.yaml:1:1)"},
-		{"a file twice", nil, "check --strict web.yaml ./web.yaml", 0, "2 passed"},
+		{"a file twice", nil, "check --strict web.yaml ./web.yaml", 0, "1 passed"},
 		{"generated names", input(generated + "---\n" + generated), strictIn, 0, "2 passed"},
 		{"an APIService", input("{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1.example.org}}"), strictIn, 0, "skipped: 1 object, 0 rules 0 passed"},
 		{"a bare list", list, checkIn, 0, "WARN in.yaml:1:1: kubectl refuses"},

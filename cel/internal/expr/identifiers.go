@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/google/cel-go/common/ast"
+	"k8s.io/utils/lru"
 )
 
 // The variables of a rule that stand for the schema node it is anchored at.
@@ -28,12 +29,24 @@ type Use struct {
 
 func (u Use) free() bool { return !slices.Contains(u.scope, u.name) }
 
-// Parse parses an expression with the API server's macros.
+// recent has the latest results of Parse, because each analysis of a rule asks for them, and parsing takes most of its time.
+// Long expressions are left out, so that it stays below about 20 MiB.
+var recent = lru.New(128)
+
+const maxRecentLength = 2048
+
+// Parse parses an expression with the API server's macros. The caller must not modify the result.
 func Parse(expression string) (*ast.AST, error) {
+	if parsed, ok := recent.Get(expression); ok {
+		return parsed.(*ast.AST), nil
+	}
 	env := BaseEnvSet().StoredExpressionsEnv()
 	parsed, issues := env.Parse(expression)
 	if issues.Err() != nil {
 		return nil, fmt.Errorf("parse expression: %w", issues.Err())
+	}
+	if len(expression) <= maxRecentLength {
+		recent.Add(expression, parsed.NativeRep())
 	}
 	return parsed.NativeRep(), nil
 }

@@ -43,6 +43,23 @@ func References(expression string) (all []reference) {
 	return all
 }
 
+// variableOrText matches variables.NAME, and before it what can contain that text: raw strings, other strings, comments and fields.
+var variableOrText = regexp.MustCompile(`(?s)\b[bB]?[rR](?:'''.*?'''|""".*?"""|'[^']*'|"[^"]*")|` +
+	`'''(?:\\.|.)*?'''|"""(?:\\.|.)*?"""|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|//[^\n]*|\.\??\s*\w+|\bvariables\s*\.\s*(\w+)`)
+
+// VariableNames returns the names in References without parsing the expression. It has too many if a loop's variable is called variables.
+func VariableNames(expression string) (names []string) {
+	if !strings.Contains(expression, Variables) {
+		return nil
+	}
+	for _, match := range variableOrText.FindAllStringSubmatch(expression, -1) {
+		if match[1] != "" {
+			names = append(names, match[1])
+		}
+	}
+	return names
+}
+
 // PrefixVariables puts a prefix before the name of each variable that an expression reads.
 func PrefixVariables(expression, prefix string) string {
 	source := []rune(expression)

@@ -19,12 +19,15 @@ spec:
     expression: |
       oldSelf.?status.?peerTLS.hasValue() ? oldSelf.status.peerTLS in ['Switching', 'Enabled']
       : !self.spec.?etcd.?insecure.orValue(false)
+  - name: namesTLS
+    expression: self.spec.?etcd.?tls.hasValue() || self.spec.?etcd.?clientTLS.hasValue() || self.spec.?etcd.?peerTLS.hasValue()
   - name: hasClientTLS
-    expression: |
-      self.spec.?etcd.?clientTLS.hasValue() || (self.spec.?etcd.?tls.hasValue() ? self.spec.etcd.tls.?clients.orValue(true)
-        : !self.spec.?etcd.?peerTLS.hasValue() && variables.hasDefaultTLS)
+    expression: has(self.spec.etcd.clientTLS) || has(self.spec.etcd.tls) && self.spec.etcd.tls.?clients.orValue(true)
+  - name: hasPeerTLS
+    expression: has(self.spec.etcd.peerTLS) || has(self.spec.etcd.tls) && self.spec.etcd.tls.?peers.orValue(true)
   # An update that leaves the spec alone is allowed, so that an older Etcd can still be labelled and deleted.
   expression: |
     request.operation == 'UPDATE' && self.spec == oldSelf.spec
-    || variables.hasClientTLS && live.backups.exists(b, b.spec.etcdRef.name == self.metadata.name)
+    || (variables.namesTLS ? variables.hasClientTLS && variables.hasPeerTLS : variables.hasDefaultTLS)
+      && live.backups.exists(b, b.spec.etcdRef.name == self.metadata.name)
   message: A production Etcd needs TLS and a backup. Set spec.etcd.tls, and create an EtcdBackup for this Etcd.

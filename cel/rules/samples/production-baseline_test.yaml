@@ -23,6 +23,12 @@ cases:
 - name: with its own certificates only for peers
   new: {spec: {etcd: {tls: null, peerTLS: {}}}}
   expect: deny
+- name: with issued certificates only for clients
+  new: {spec: {etcd: {tls: {peers: false}}}}
+  expect: deny
+- name: with its own certificates only for clients
+  new: {spec: {etcd: {tls: null, clientTLS: {}}}}
+  expect: deny
 - name: with only another Etcd's backup
   live: {backups: [{spec: {etcdRef: {name: billing}}}]}
   expect: deny

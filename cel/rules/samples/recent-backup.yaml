@@ -11,4 +11,4 @@ spec:
     self.spec.replicas >= oldSelf.spec.replicas
       && self.spec.?etcd.?version == oldSelf.spec.?etcd.?version && self.spec.?etcd.?image == oldSelf.spec.?etcd.?image
     || now - facts.lastVerifiedBackup <= duration('1h')
-  message: This Etcd has no verified backup from the last hour. Run quorate backup now, then try again.
+  message: This Etcd has no verified backup from the last hour. Create an EtcdBackup, or run quorate backup now if it has one.

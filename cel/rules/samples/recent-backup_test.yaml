@@ -3,7 +3,7 @@ defaults:
   old: {spec: {replicas: 3, etcd: {version: 3.6.16}}}
   now: 2030-01-01T12:00:00Z
   facts: {lastVerifiedBackup: 2030-01-01T10:59:59Z}
-  message: This Etcd has no verified backup from the last hour. Run quorate backup now, then try again. (recent-backup)
+  message: This Etcd has no verified backup from the last hour. Create an EtcdBackup, or run quorate backup now if it has one. (recent-backup)
 cases:
 - name: scale in with an old backup
   patch: {spec: {replicas: 2}}

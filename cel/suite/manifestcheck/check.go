@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -34,8 +35,8 @@ type Input struct {
 
 // CheckOptions say what Check judges manifests by.
 type CheckOptions struct {
-	// Rules are manifest files, folders, or DIR/... for all folders below DIR, with rules,
-	// AdmissionRules, policies, bindings, parameters and CRDs. They apply in addition to the built-in rules.
+	// Rules are files and directories with rules, AdmissionRules, policies, bindings, parameters and CRDs.
+	// They apply in addition to the built-in rules.
 	Rules []string
 	// Namespace is that of the manifests which have none.
 	Namespace string
@@ -44,15 +45,16 @@ type CheckOptions struct {
 	Old []Input
 	// Prune judges the objects that are only in Old as deletions. Otherwise they are skipped.
 	Prune bool
-	// Unread names the directories that were left out of the inputs and of Old.
-	Unread []string
+	// Links names the links to directories that were left out of the inputs and of Old.
+	Links []string
 	// NamespaceLabels are those of each namespace without a manifest. Nil means that they are not known.
 	NamespaceLabels map[string]string
 	// User makes the requests. Nil means that the user is not known.
 	User *authenticationv1.UserInfo
 	// AllowDuplicateKeys takes the last value of a key that a manifest repeats, and warns.
 	AllowDuplicateKeys bool
-	// Strict fails what is skipped for lack of something that the options could supply.
+	// Strict fails whatever is skipped for lack of something that the options could supply. Otherwise only the skips of rules and of
+	// Quorate's objects fail.
 	Strict bool
 }
 
@@ -60,16 +62,26 @@ type CheckOptions struct {
 // report. The CRDs, Namespaces, policies and parameters among the inputs are used for the other
 // objects. An error means that the context ended.
 func Check(ctx context.Context, fsys fs.FS, inputs []Input, o CheckOptions) (*results.Report, error) {
-	c := &checker{Reporter: suite.Reporter{FS: fsys, Report: &results.Report{Cases: []results.CaseResult{}}}, CheckOptions: o, skipped: map[need]map[string]bool{}}
-	for _, dir := range o.Unread {
-		c.skipFile(needsRecursion, dir)
+	c := &checker{
+		Reporter: suite.NewReporter(fsys), CheckOptions: o,
+		isGiven: map[manifestfile.Position]bool{}, invalidRules: map[manifestfile.Position]error{}, skipped: map[need]map[string]bool{},
+		live: liveObjects{byResource: map[schema.GroupResource]map[string][]liveObject{}},
 	}
-	manifests := c.readInputs(inputs)
-	if folders, ok := c.loadRules(manifests); ok {
-		subjects := c.prepareAll(manifests)
-		c.addJudges(folders, subjects)
-		for _, s := range subjects {
-			c.Report.Cases = append(c.Report.Cases, c.check(ctx, s))
+	for _, link := range o.Links {
+		c.skipFile(needsLink, link)
+	}
+	c.inputs = c.readInputs(inputs)
+	if folders, ok := c.loadRules(); ok {
+		c.addSubjects()
+		c.addJudges(folders)
+		for _, s := range c.subjects {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
+			if c.prepare(s) { // The cost limits bound one object, and each evaluation would register with a context that can end.
+				c.Report.Cases = append(c.Report.Cases, c.check(context.WithoutCancel(ctx), s))
+			}
+			s.request = nil // The objects of a large input would otherwise all stay in memory.
 		}
 	}
 	c.reportSkips()
@@ -81,17 +93,23 @@ type checker struct {
 	suite.Reporter
 	CheckOptions
 	// library has the inputs, and after them the rules' manifests, which are also in given.
-	library *standin.Library
-	given   []manifestfile.Manifest
+	library       *standin.Library
+	inputs, given []manifestfile.Manifest
+	// isGiven has the place of each of the rules' manifests.
+	isGiven map[manifestfile.Position]bool
 	// kustomizations are those in the directories of the rules.
 	kustomizations []manifestfile.Manifest
+	// existing has the objects of Old.
+	existing objectSet
+	subjects []*subject
 	// namespaces are the manifests of Namespaces, by name.
 	namespaces map[string]map[string]any
+	live       liveObjects
 	judges     []manifestJudge
+	// invalidRules has the reasons to refuse the AdmissionRules among the inputs.
+	invalidRules map[manifestfile.Position]error
 	// skipped has the names of what could not be judged, by what it needs.
 	skipped map[need]map[string]bool
-	// liveNotes have the rules that need the live state, for each object.
-	liveNotes []results.Problem
 }
 
 // manifestJudge is one source of rules. Its verdict leaves out the rules that it skips.
@@ -100,24 +118,24 @@ type manifestJudge func(context.Context, *subject) cel.Verdict
 // subject is a manifest as a request.
 type subject struct {
 	manifestfile.Manifest
-	of      *standin.Kind
+	of *standin.Kind
+	// request is nil until the subject is prepared.
 	request *cel.Request
 	// faults are the API server's reasons to refuse the request before any policy sees it.
 	faults []manifestfile.Fault
 	// derivedStatus names the fields of the old status that were derived from the old spec. It is nil
 	// unless the request is an update of an object whose status is not known.
 	derivedStatus []string
-	// gaps describe the skips that the options could resolve.
+	// isUnchanged is true for an update that changes nothing.
+	isUnchanged bool
+	// gaps describe the skips that fail the object.
 	gaps []string
-	// liveRules are the rules that were skipped for lack of the live state.
-	liveRules []string
-	// isSkipped is true if there are gaps, or the object itself could not be checked.
+	// isSkipped is true if a skip could be resolved, or the object itself could not be checked.
 	isSkipped bool
 }
 
-func (c *checker) newSubject(m manifestfile.Manifest, k *standin.Kind, operation cel.Operation) *subject {
-	r := &cel.Request{Operation: operation, Resource: k.Resource.Resource, User: *cmp.Or(c.User, &casefile.DefaultUser), Now: c.Now}
-	return &subject{Manifest: m, of: k, request: r}
+func (c *checker) newRequest(k *standin.Kind, operation cel.Operation) *cel.Request {
+	return &cel.Request{Operation: operation, Resource: k.Resource.Resource, User: *cmp.Or(c.User, &casefile.DefaultUser), Now: c.Now}
 }
 
 // judged returns the object that the request is about. It is nil for a deletion that cannot be judged.
@@ -131,46 +149,64 @@ func (s *subject) judged() map[string]any {
 // reachesAdmission reports whether the request gets as far as admission.
 func (s *subject) reachesAdmission() bool { return len(s.faults) == 0 && s.judged() != nil }
 
-func (c *checker) prepareAll(manifests []manifestfile.Manifest) (subjects []*subject) {
-	existing, applied := c.readOld(), objectSet{}
-	for _, m := range manifests {
-		s, err := c.prepare(m, existing)
+// addSubjects adds the inputs whose kind a cluster could have, and the removed objects.
+func (c *checker) addSubjects() {
+	c.existing = c.readOld()
+	applied := objectSet{}
+	for _, m := range c.inputs {
+		k, err := c.library.Resolve(m)
 		if err != nil {
 			c.Problems(m.File, err)
 			applied.add(c.keyOf(m, c.library.AnyVersionOf(m)), m) // It is invalid, and not removed.
 			continue
 		}
-		subjects = append(subjects, s)
-		applied.add(c.keyOf(m, s.of), m)
+		s := &subject{Manifest: m, of: k}
+		c.subjects = append(c.subjects, s)
+		applied.add(c.keyOf(m, k), m)
 		c.skipRepeated(s, applied)
 	}
-	return append(subjects, c.prepareRemoved(existing, applied)...)
+	c.subjects = append(c.subjects, c.prepareRemoved(applied)...)
 }
 
-func (c *checker) prepare(m manifestfile.Manifest, existing objectSet) (*subject, error) {
-	k, err := c.library.Resolve(m)
-	if err != nil {
-		return nil, err
+// validSubjects prepares the subjects that are wanted, and returns those that reach admission.
+func (c *checker) validSubjects(isWanted func(*subject) bool) []*subject {
+	return slices.DeleteFunc(slices.Clone(c.subjects), func(s *subject) bool {
+		return !isWanted(s) || !c.prepare(s) || !s.reachesAdmission()
+	})
+}
+
+// prepare gives a subject its request unless it has one, and reports whether the manifests could be read.
+func (c *checker) prepare(s *subject) bool {
+	if s.request != nil {
+		return true
 	}
-	written, err := m.Object()
-	if err != nil {
-		return nil, err
+	if err := c.readRequest(s); err != nil {
+		c.Problems(s.File, err)
+		return false
 	}
-	s := c.newSubject(m, k, cel.Create)
-	r := s.request
-	if old := existing[c.keyOf(m, k)]; len(old) > 0 {
-		c.skipRepeated(s, existing)
+	return true
+}
+
+func (c *checker) readRequest(s *subject) error {
+	written, err := s.Object()
+	if err != nil {
+		return err
+	}
+	k, r := s.of, c.newRequest(s.of, cel.Create)
+	if old := c.existing[c.keyOf(s.Manifest, k)]; len(old) > 0 {
+		c.skipRepeated(s, c.existing)
 		if r.OldObject, err = c.oldObject(s, old[len(old)-1]); err != nil {
-			return nil, err
+			return err
 		}
 	}
+	s.request = r
 	r.Object, s.faults = k.Admit(k.CompleteIn(written, c.Namespace), r.OldObject, cel.Main)
 	r.Namespace, r.Name = standin.Identity(r.Object, nil)
 	k.SetGeneration(r.Object, r.OldObject)
 	if r.OldObject != nil {
 		s.makeUpdate()
 	}
-	return s, nil
+	return nil
 }
 
 // namespaceLabels returns the labels of a namespace, and whether more than its name is known.
@@ -189,11 +225,11 @@ func (c *checker) check(ctx context.Context, s *subject) results.CaseResult {
 	var findings []cel.Finding
 	if s.reachesAdmission() {
 		findings = c.admission(ctx, s)
-		c.reportLiveRules(s)
 	}
+	isCRDJudged := s.reachesAdmission() && s.of.IsEmbedded // The built-in rules include those of the CRD.
 	if s.isDeletion() {
 		result.Name = "deletion of " + result.Name
-	} else if !manifestfile.BlocksRules(s.faults) {
+	} else if !isCRDJudged && !manifestfile.BlocksRules(s.faults) {
 		findings = append(findings, s.of.JudgeByCRD(ctx, s.request).Findings...)
 	}
 	inRules := append(faultsOfFindings(findings), c.userRuleFaults(s)...)
@@ -214,9 +250,7 @@ func (c *checker) check(ctx context.Context, s *subject) results.CaseResult {
 	if !s.reachesAdmission() {
 		result.Layers[0].Verdict = casefile.Skip
 	}
-	if c.Strict {
-		result.Failures = s.gaps
-	}
+	result.Failures = s.gaps
 	result.Passed = len(result.Failures) == 0
 	result.Skipped = result.Passed && s.isSkipped
 	return result
@@ -270,7 +304,7 @@ func (c *checker) userRuleFaults(s *subject) (faults []manifestfile.Fault) {
 	if len(s.faults) > 0 || s.isDeletion() || !s.Is(v1alpha1.GroupVersion.String(), standin.UserRuleKind) {
 		return nil
 	}
-	if _, err := suite.ReadUserRule(c.library, c.FS, s.Manifest); err != nil {
+	if err := c.invalidRules[s.Place()]; err != nil {
 		for _, one := range manifestfile.Flatten(err) {
 			_, problem := manifestfile.PositionOf(one, manifestfile.Position{})
 			path, _, _ := strings.Cut(problem, ": ")

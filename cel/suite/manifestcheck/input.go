@@ -3,6 +3,7 @@ package manifestcheck
 import (
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -14,13 +15,13 @@ import (
 	"github.com/quorate/quorate/cel/yamlfile"
 )
 
-// ManifestFiles expands a file, a directory or DIR/... into files of manifests. It leaves out hidden
-// files and test cases. unread has the subdirectories with such files that the path does not cover.
-func ManifestFiles(fsys fs.FS, pattern string) (files, unread []string, _ error) {
+// ManifestFiles expands a file, or a directory with all below it, into files of manifests. It leaves out hidden files and
+// test cases. links has the links to other directories with such files.
+func ManifestFiles(fsys fs.FS, pattern string) (files, links []string, _ error) {
 	if !isDirectory(fsys, pattern) {
 		return []string{pattern}, nil, nil // Reading the file reports what is wrong with it.
 	}
-	dirs, unread, err := directories(fsys, pattern, isDotted)
+	dirs, links, err := directories(fsys, pattern, isDotted)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the manifests: %w", err)
 	}
@@ -36,7 +37,7 @@ func ManifestFiles(fsys fs.FS, pattern string) (files, unread []string, _ error)
 			}
 		}
 	}
-	return files, unread, nil
+	return files, links, nil
 }
 
 func isDotted(name string) bool { return strings.HasPrefix(name, ".") }
@@ -52,31 +53,38 @@ func isDirectory(fsys fs.FS, pattern string) bool {
 	return isRecursive || err == nil && info.IsDir()
 }
 
-// directories expands DIR or DIR/... . It follows no link to a directory, which could form a cycle.
-func directories(fsys fs.FS, pattern string, isIgnored func(name string) bool) (read, unread []string, _ error) {
-	root, isRecursive := suite.CutRecursion(pattern)
+// directories expands DIR or DIR/... into DIR and all below it. It follows no link, which could lead anywhere, and returns
+// those to other directories that may have manifests.
+func directories(fsys fs.FS, pattern string, isIgnored func(name string) bool) (read, links []string, _ error) {
+	root, _ := suite.CutRecursion(pattern)
 	read = []string{root}
+	var infos []fs.FileInfo
 	for i := 0; i < len(read); i++ {
 		entries, err := fs.ReadDir(fsys, read[i])
 		if err != nil {
 			return nil, nil, err
 		}
+		info, _ := fs.Stat(fsys, read[i]) // Without it, a link to this directory is reported.
+		infos = append(infos, info)
 		for _, entry := range entries {
 			switch dir := path.Join(read[i], entry.Name()); {
 			case isIgnored(entry.Name()) || entry.Type().IsRegular():
-			case isRecursive && entry.IsDir():
+			case entry.IsDir():
 				read = append(read, dir)
-			case isDirectory(fsys, dir) && mayHaveFile(fsys, dir, isYAML):
-				unread = append(unread, dir)
+			case isDirectory(fsys, dir) && mayHaveYAML(fsys, dir):
+				links = append(links, dir)
 			}
 		}
 	}
-	return read, unread, nil
+	return read, slices.DeleteFunc(links, func(link string) bool {
+		target, _ := fs.Stat(fsys, link)
+		return slices.ContainsFunc(infos, func(info fs.FileInfo) bool { return os.SameFile(info, target) })
+	}), nil
 }
 
-func mayHaveFile(fsys fs.FS, dir string, matches func(file string) bool) (found bool) {
+func mayHaveYAML(fsys fs.FS, dir string) (found bool) {
 	_ = fs.WalkDir(fsys, dir, func(file string, _ fs.DirEntry, err error) error { // The function returns no error.
-		if found = err != nil || matches(file); found {
+		if found = err != nil || isYAML(file); found {
 			return fs.SkipAll
 		}
 		return nil
@@ -87,7 +95,7 @@ func mayHaveFile(fsys fs.FS, dir string, matches func(file string) bool) (found 
 // readInputs returns the manifests to check.
 func (c *checker) readInputs(inputs []Input) (all []manifestfile.Manifest) {
 	for _, in := range inputs {
-		documents, problem := yamlfile.Documents(in.Name, in.Data)
+		documents, problem := in.documents()
 		found := manifestfile.FlattenLists(in.Name, documents)
 		switch {
 		case problem != nil:
@@ -99,11 +107,7 @@ func (c *checker) readInputs(inputs []Input) (all []manifestfile.Manifest) {
 		}
 		c.refuseBareLists(in.Name, documents)
 		for _, m := range found {
-			if m.IsKustomization() {
-				c.skipKustomization(m, namesOf(inputs))
-				continue
-			}
-			if c.AllowDuplicateKeys {
+			if c.AllowDuplicateKeys && !m.IsKustomization() {
 				for _, key := range yamlfile.KeepLast(m.Node) {
 					c.Warn(m.Source().Position(key), fmt.Sprintf("duplicate field %q; the last value is used", key.Value))
 				}
@@ -111,14 +115,8 @@ func (c *checker) readInputs(inputs []Input) (all []manifestfile.Manifest) {
 			all = append(all, m)
 		}
 	}
-	return all
-}
-
-func namesOf(inputs []Input) (names []string) {
-	for _, in := range inputs {
-		names = append(names, in.Name)
-	}
-	return names
+	c.skipKustomizations(all, newTree(all), false)
+	return slices.DeleteFunc(all, manifestfile.Manifest.IsKustomization)
 }
 
 // refuseBareLists only warns unless the check is strict, because other tools apply such a list.
@@ -133,22 +131,5 @@ func (c *checker) refuseBareLists(file string, nodes []*yaml.Node) {
 		case strings.HasSuffix(m.Kind(), "List"):
 			c.refuseBareLists(file, m.Field("items").Content)
 		}
-	}
-}
-
-// skipKustomization lets a strict check pass only if Kustomize would print the files that were read as they are.
-func (c *checker) skipKustomization(m manifestfile.Manifest, read []string) {
-	onlyLists := true
-	for pair := range slices.Chunk(m.Node.Content, 2) {
-		onlyLists = onlyLists && slices.Contains([]string{"apiVersion", "kind", "metadata", "resources"}, pair[0].Value)
-	}
-	for _, resource := range m.Values("resources") {
-		resource = path.Join(path.Dir(m.File), resource)
-		onlyLists = onlyLists && slices.ContainsFunc(read, func(file string) bool { return path.Clean(file) == resource || path.Dir(file) == resource })
-	}
-	if onlyLists {
-		c.noteSkip(need{what: needsKustomize.what}, m.File)
-	} else {
-		c.skipAt(m.Source().At(), needsKustomize, m.File)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,32 +21,27 @@ import (
 
 // loadRules reads the rules that the options name, and reports whether all are usable. All paths
 // form one library, as they would form one cluster.
-func (c *checker) loadRules(inputs []manifestfile.Manifest) (folders []*suite.Folder, ok bool) {
+func (c *checker) loadRules() (folders []*suite.Folder, ok bool) {
 	ok = true
-	var unread []string
 	for _, pattern := range c.Rules {
-		found, left, err := c.loadPath(pattern)
+		found, err := c.loadPath(pattern)
 		if err != nil {
 			c.Problems(pattern, err)
 			ok = false
 		}
-		folders, unread = append(folders, found...), append(unread, left...)
+		folders = append(folders, found...)
 	}
 	for _, f := range folders {
 		for _, m := range f.Library.Manifests {
-			if !c.isGiven(m) {
-				c.given = append(c.given, m)
+			if !c.isGiven[m.Place()] {
+				c.given, c.isGiven[m.Place()] = append(c.given, m), true
 			}
 		}
 	}
-	for _, dir := range unread {
-		isNamed := slices.Contains(c.Rules, dir) || slices.Contains(c.Rules, dir+"/...")
-		if !isNamed && mayHaveFile(c.FS, dir, func(file string) bool { return c.isLeftOut(file, folders) }) {
-			c.skipFile(needsRecursion, dir)
-		}
+	c.library = &standin.Library{Manifests: slices.Concat(c.inputs, c.given)}
+	if len(c.Rules) > 0 { // A kustomization can list the manifests of another path.
+		c.skipKustomizations(slices.Concat(c.kustomizations, c.given), newTree(c.library.Manifests), true)
 	}
-	c.library = &standin.Library{Manifests: slices.Concat(inputs, c.given)}
-	c.skipRuleKustomizations()
 	if ok && len(c.Rules) > 0 && !c.hasRules(folders) {
 		c.Problems(c.Rules[0], fmt.Errorf("%w: no file has an AdmissionRule, a policy, a binding or a CRD", suite.ErrNoFolder))
 	}
@@ -58,50 +54,26 @@ func (c *checker) hasRules(folders []*suite.Folder) bool {
 	})
 }
 
-// isGiven reports whether the rules have this manifest.
-func (c *checker) isGiven(m manifestfile.Manifest) bool {
-	return slices.ContainsFunc(c.given, m.IsSame)
-}
-
-// isLeftOut reports whether a file could have rules that were not read. A path can name a single
-// file of a directory, and a folder takes only the CRDs from its directory crds.
-func (c *checker) isLeftOut(file string, folders []*suite.Folder) bool {
-	isItsFolder := func(f *suite.Folder) bool { return f.Dir == yamlfile.FolderOf(c.FS, path.Dir(file)) }
-	if !isYAML(file) || yamlfile.RoleOf(c.FS, file) == yamlfile.Cases || slices.ContainsFunc(folders, isItsFolder) {
-		return false
-	}
-	manifests, err := manifestfile.ReadManifests(c.FS, file)
-	return err != nil || slices.ContainsFunc(manifests, func(m manifestfile.Manifest) bool { return !c.isGiven(m) })
-}
-
-// skipRuleKustomizations needs all manifests, because a kustomization can list those of another path.
-func (c *checker) skipRuleKustomizations() {
-	var read []string
-	for _, m := range c.library.Manifests {
-		read = append(read, m.File)
-	}
-	for _, m := range slices.Concat(c.kustomizations, c.given) {
-		if m.IsKustomization() {
-			c.skipKustomization(m, read)
-		}
-	}
-}
-
-func (c *checker) loadPath(pattern string) (folders []*suite.Folder, unread []string, err error) {
+func (c *checker) loadPath(pattern string) (folders []*suite.Folder, err error) {
 	if !isDirectory(c.FS, pattern) {
 		f, err := c.loadFile(pattern)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		return []*suite.Folder{f}, nil, nil
+		return []*suite.Folder{f}, nil
 	}
-	dirs, unread, err := directories(c.FS, pattern, hasNoRules)
+	dirs, links, err := directories(c.FS, pattern, hasNoRules)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the rules: %w", err)
+		return nil, fmt.Errorf("read the rules: %w", err)
+	}
+	for _, link := range links {
+		if !slices.Contains(c.Rules, link) && !slices.Contains(c.Rules, link+"/...") {
+			c.skipFile(needsLink, link)
+		}
 	}
 	for _, dir := range foldersOf(c.FS, dirs) {
 		c.notePassedOver(dir)
-		if f, problem := suite.LoadFolder(c.FS, dir); problem == nil {
+		if f, problem := suite.LoadRules(c.FS, dir); problem == nil {
 			folders = append(folders, f)
 		} else if !errors.Is(problem, cel.ErrNoRules) {
 			err = errors.Join(err, problem)
@@ -110,7 +82,7 @@ func (c *checker) loadPath(pattern string) (folders []*suite.Folder, unread []st
 	if err == nil && len(folders) == 0 {
 		err = fmt.Errorf("load rules from %s: %w", pattern, cel.ErrNoRules)
 	}
-	return folders, unread, err
+	return folders, err
 }
 
 func hasNoRules(dir string) bool { return isDotted(dir) || dir == "testdata" }
@@ -126,9 +98,10 @@ func RuleDirectories(fsys fs.FS, pattern string) ([]string, error) {
 
 // foldersOf returns the folders that the directories belong to, each once.
 func foldersOf(fsys fs.FS, dirs []string) (folders []string) {
+	isListed := map[string]bool{}
 	for _, dir := range dirs {
-		if folder := yamlfile.FolderOf(fsys, dir); !slices.Contains(folders, folder) {
-			folders = append(folders, folder)
+		if folder := yamlfile.FolderOf(fsys, dir); !isListed[folder] {
+			folders, isListed[folder] = append(folders, folder), true
 		}
 	}
 	return folders
@@ -161,6 +134,8 @@ func (c *checker) notePassedOver(dir string) {
 			}
 		case isYAML(file) && (err != nil || strings.Contains(yamlfile.Text(data), "apiVersion")):
 			c.skipFile(needsValidFile, file)
+		case path.Ext(file) == ".rego":
+			c.skipFile(needsOwnEngine, file)
 		case !isDirectory(c.FS, file):
 			c.Warn(manifestfile.Position{File: file}, "the file was skipped: it is not a rule or a manifest in YAML or JSON")
 		}
@@ -168,57 +143,81 @@ func (c *checker) notePassedOver(dir string) {
 }
 
 // addJudges compiles the built-in rules, those of the options, and those among the valid inputs.
-func (c *checker) addJudges(folders []*suite.Folder, subjects []*subject) {
-	valid := slices.DeleteFunc(slices.Clone(subjects), func(s *subject) bool { return !s.reachesAdmission() })
-	c.addNamespaces(valid)
-	// Compiling the built-in rules takes most of the time of a small check.
-	if slices.ContainsFunc(valid, func(s *subject) bool { return s.Group() == v1alpha1.Group }) {
-		if err := c.addBuiltInRules(); err != nil {
-			c.Problems("", err)
-		}
-	}
+func (c *checker) addJudges(folders []*suite.Folder) {
+	c.addNamespaces()
+	c.judges = append(c.judges, c.judgeByBuiltInRules)
+	userRules := map[manifestfile.Position]*suite.UserRule{}
 	for _, f := range folders {
 		if err := c.addCatalogue(f); err != nil {
 			c.Problems(f.Dir, err)
 		}
+		for _, own := range f.UserRules {
+			userRules[own.Manifest.Place()] = own
+		}
 	}
+	c.skipOtherEngines()
 	definitions := slices.Clone(c.given)
-	valid = slices.DeleteFunc(valid, (*subject).isDeletion)
-	for _, s := range valid {
-		if !c.isGiven(s.Manifest) {
+	isDefinition := func(s *subject) bool { return s.Group() == admissionv1.GroupName || s.Kind() == standin.UserRuleKind }
+	for _, s := range c.validSubjects(isDefinition) {
+		if !s.isDeletion() && !c.isGiven[s.Place()] {
 			c.WarnOfNoEffect(c.library, s.Manifest)
 			definitions = append(definitions, s.Manifest)
 		}
 	}
 	for _, m := range definitions {
 		switch {
+		case userRules[m.Place()] != nil:
+			c.addUserRule(userRules[m.Place()])
 		case m.Is(v1alpha1.GroupVersion.String(), standin.UserRuleKind):
-			if own, err := suite.ReadUserRule(c.library, c.FS, m); err == nil { // Its folder or its own case reports the error.
+			if own, err := suite.ReadUserRule(c.library, c.FS, m); err != nil {
+				c.invalidRules[m.Place()] = err
+			} else {
 				c.addUserRule(own)
 			}
 		case m.Group() != admissionv1.GroupName:
 		case m.Kind() == standin.PolicyKind:
-			if err := c.addPolicy(m, definitions, valid); err != nil {
+			if err := c.addPolicy(m, definitions); err != nil {
 				c.Problems(m.File, err)
 			}
 		case c.library.LacksPolicy(m):
 			c.skipAt(m.Source().At("spec", "policyName"), needsPolicy, m.Field("spec", "policyName").Value)
+		case m.Kind() == "MutatingAdmissionPolicy" && c.isGiven[m.Place()]:
+			c.skipAt(m.Source().At(), needsOwnEngine, m.Kind()+" "+m.Name())
 		case !strings.HasSuffix(m.Kind(), "Binding"):
 			c.noteSkip(needsAdmission, m.Kind()+" "+m.Name())
 		}
 	}
 }
 
+// skipOtherEngines reports the custom resources among the rules that may be policies: each that is no policy's parameter, and
+// either has no CRD or is called a policy or a constraint.
+func (c *checker) skipOtherEngines() {
+	isParam := map[[2]string]bool{}
+	for _, policy := range c.library.All(standin.PolicyKind) {
+		isParam[[2]string{policy.Text("spec", "paramKind", "apiVersion"), policy.Text("spec", "paramKind", "kind")}] = true
+	}
+	for _, m := range c.given {
+		k, err := c.library.Resolve(m)
+		if err == nil && k.BuiltIn != nil || m.IsKustomization() || isParam[[2]string{m.APIVersion(), m.Kind()}] ||
+			m.Group() == v1alpha1.Group || m.Group() == standin.APIService.Group {
+			continue
+		}
+		if err != nil || k.CRD == nil || policyName.MatchString(m.Kind()+"."+m.Group()) {
+			c.skipAt(m.Source().At(), needsOwnEngine, m.Kind()+" "+m.Name())
+		}
+	}
+}
+
+var policyName = regexp.MustCompile(`(?i)polic(y|ies)|constraint`)
+
 // addNamespaces prefers an input to a Namespace among the rules, because it will replace that.
-func (c *checker) addNamespaces(valid []*subject) {
+func (c *checker) addNamespaces() {
 	objects, err := c.library.ReadByPolicy(c.given, nil)
 	if err != nil {
 		c.Problems("", err)
 	}
-	for _, s := range valid {
-		if s.Is("v1", "Namespace") {
-			objects = append(objects, s.judged())
-		}
+	for _, s := range c.validSubjects(func(s *subject) bool { return s.Is("v1", "Namespace") }) {
+		objects = append(objects, s.judged())
 	}
 	c.namespaces = map[string]map[string]any{}
 	for _, object := range objects {

@@ -39,12 +39,12 @@ func (c *checker) keyOf(m manifestfile.Manifest, k *standin.Kind) objectKey {
 	return key
 }
 
-// objectSet has the manifests of each object, in the order of their files.
+// objectSet has the first manifest of each object, and the last if that is another.
 type objectSet map[objectKey][]manifestfile.Manifest
 
 func (set objectSet) add(key objectKey, m manifestfile.Manifest) {
 	if key.name != "" && !slices.ContainsFunc(set[key], m.IsSame) {
-		set[key] = append(set[key], m)
+		set[key] = append(set[key][:min(len(set[key]), 1)], m)
 	}
 }
 
@@ -60,7 +60,7 @@ func (key objectKey) describe(manifests ...manifestfile.Manifest) string {
 // skipRepeated reports an object with several manifests. Whichever is applied later updates the other.
 func (c *checker) skipRepeated(s *subject, set objectSet) {
 	if key := c.keyOf(s.Manifest, s.of); len(set[key]) > 1 {
-		c.skip(s, needsOneManifest, key.describe(set[key][0], set[key][len(set[key])-1]))
+		c.skip(s, needsOneManifest, key.describe(set[key]...))
 	}
 }
 
@@ -69,16 +69,17 @@ func (c *checker) skipRepeated(s *subject, set objectSet) {
 func (c *checker) readOld() objectSet {
 	existing := objectSet{}
 	isEmpty := len(c.Old) > 0
+	var all []manifestfile.Manifest
 	for _, in := range c.Old {
-		documents, problem := yamlfile.Documents(in.Name, in.Data)
+		documents, problem := in.documents()
 		if problem != nil {
 			c.Problems(in.Name, problem)
 		}
 		isEmpty = isEmpty && problem == nil && !slices.ContainsFunc(documents, func(n *yaml.Node) bool { return !manifestfile.Manifest{File: in.Name, Node: n}.IsKustomization() })
 		for _, m := range manifestfile.FlattenLists(in.Name, documents) {
+			all = append(all, m)
 			switch yamlfile.KeepLast(m.Node); {
 			case m.IsKustomization():
-				c.skipKustomization(m, namesOf(c.Old))
 			case m.APIVersion() == "" || m.Kind() == "":
 				c.Problems(in.Name, m.Errorf(nil, standin.NotAManifest))
 			default:
@@ -86,6 +87,7 @@ func (c *checker) readOld() objectSet {
 			}
 		}
 	}
+	c.skipKustomizations(all, newTree(all), false)
 	if isEmpty {
 		c.Problems(c.Old[0].Name, &yamlfile.SourceError{File: c.Old[0].Name, Problem: "the file has no old manifest"})
 	}
@@ -137,10 +139,11 @@ func (s *subject) makeUpdate() {
 		}
 	}
 	s.deriveStatus()
+	s.isUnchanged = s.changesNothing()
 }
 
-// isUnchanged reports whether applying the manifest changes nothing, so that kubectl sends no request.
-func (s *subject) isUnchanged() bool {
+// changesNothing reports whether applying the manifest changes nothing, so that kubectl sends no request.
+func (s *subject) changesNothing() bool {
 	applied := func(object map[string]any) []any {
 		u, rest := unstructured.Unstructured{Object: object}, maps.Clone(object)
 		annotations := u.GetAnnotations()
@@ -149,7 +152,7 @@ func (s *subject) isUnchanged() bool {
 		delete(rest, "status")
 		return []any{rest, u.GetLabels(), annotations, u.GetFinalizers(), u.GetOwnerReferences()}
 	}
-	return s.request.Operation == cel.Update && equality.Semantic.DeepEqual(applied(s.request.Object), applied(s.request.OldObject))
+	return equality.Semantic.DeepEqual(applied(s.request.Object), applied(s.request.OldObject))
 }
 
 // deriveStatus gives an Etcd whose status is not known the part of it that follows from the old spec.

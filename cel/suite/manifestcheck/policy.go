@@ -23,7 +23,7 @@ import (
 
 // addPolicy adds a judge for each binding of a policy, so that what one binding lacks does not
 // disable another. An unbound policy among the inputs has no effect, as in a cluster.
-func (c *checker) addPolicy(m manifestfile.Manifest, definitions []manifestfile.Manifest, inputs []*subject) error {
+func (c *checker) addPolicy(m manifestfile.Manifest, definitions []manifestfile.Manifest) error {
 	policy := &admissionv1.ValidatingAdmissionPolicy{}
 	if err := m.Decode(policy); err != nil {
 		return err
@@ -32,38 +32,35 @@ func (c *checker) addPolicy(m manifestfile.Manifest, definitions []manifestfile.
 	if err != nil {
 		return err
 	}
-	if len(bindings) == 0 {
-		if !c.isGiven(m) {
-			return nil
-		}
-		// This binding selects every object of the parameters' kind, and most inputs are no parameters.
-		bindings, inputs = append(bindings, suite.DenyEverywhere()), nil
+	var inputs []*subject
+	switch kind := policy.Spec.ParamKind; {
+	case len(bindings) == 0 && !c.isGiven[m.Place()]:
+		return nil
+	case len(bindings) == 0: // This binding selects every object of the parameters' kind, and most inputs are no parameters.
+		bindings = append(bindings, suite.DenyEverywhere())
+	case kind != nil:
+		inputs = c.validSubjects(func(s *subject) bool { return s.Is(kind.APIVersion, kind.Kind) && !c.isGiven[s.Place()] })
 	}
 	common := policyJudge{checker: c, policy: policy, reads: syntax.ReadsOf(decidingExpressions(policy)...)}
 	if policy.Spec.ParamKind != nil {
-		if err := common.readParams(m, inputs); err != nil {
+		if err := common.readParams(m); err != nil {
 			return err
 		}
 	}
 	for _, binding := range bindings {
-		c.judges = append(c.judges, common.boundBy(binding).judge)
+		c.judges = append(c.judges, common.boundBy(binding, inputs).judge)
 	}
 	return nil
 }
 
-// readParams finds the kind that the policy's manifest names, and its objects.
-func (j *policyJudge) readParams(m manifestfile.Manifest, inputs []*subject) (err error) {
+// readParams finds the kind that the policy's manifest names, and its objects among the rules.
+func (j *policyJudge) readParams(m manifestfile.Manifest) (err error) {
 	if j.paramKind, err = j.library.Resolve(manifestfile.Manifest{File: m.File, Node: m.Field("spec", "paramKind")}); err != nil {
 		_, problem := manifestfile.PositionOf(err, manifestfile.Position{})
 		return m.Errorf([]string{"spec", "paramKind"}, "spec.paramKind: %s", strings.TrimPrefix(strings.TrimPrefix(problem, "kind: "), "apiVersion: "))
 	}
 	kind := j.policy.Spec.ParamKind
 	isOther := func(m manifestfile.Manifest) bool { return !m.Is(kind.APIVersion, kind.Kind) }
-	for _, s := range inputs {
-		if !isOther(s.Manifest) && !j.isGiven(s.Manifest) {
-			j.inputParams = append(j.inputParams, s.request.Object)
-		}
-	}
 	j.givenParams, err = j.library.ReadByPolicy(slices.DeleteFunc(slices.Clone(j.given), isOther), kind)
 	return err
 }
@@ -91,20 +88,31 @@ type policyJudge struct {
 	reads   syntax.Reads
 	// paramKind is nil if the policy has no parameters.
 	paramKind *standin.Kind
-	// givenParams are the objects of that kind among the rules, and inputParams those among the inputs.
-	givenParams, inputParams []map[string]any
+	// givenParams are the objects of that kind among the rules.
+	givenParams []map[string]any
+	// inputParams are those among the inputs that the binding refers to, by namespace. isInput has the namespace and name of all.
+	inputParams map[string][]map[string]any
+	isInput     map[[2]string]bool
 	// policyByName and bindingByName select namespaces only by name. readsLabels is true if that differs.
 	policyByName  *admissionv1.ValidatingAdmissionPolicy
 	bindingByName *admissionv1.ValidatingAdmissionPolicyBinding
 	readsLabels   bool
 }
 
-func (j policyJudge) boundBy(binding *admissionv1.ValidatingAdmissionPolicyBinding) *policyJudge {
+func (j policyJudge) boundBy(binding *admissionv1.ValidatingAdmissionPolicyBinding, params []*subject) *policyJudge {
 	j.binding, j.policyByName, j.bindingByName = binding, j.policy.DeepCopy(), binding.DeepCopy()
 	for _, match := range []*admissionv1.MatchResources{j.policyByName.Spec.MatchConstraints, j.bindingByName.Spec.MatchResources} {
 		if match != nil {
 			byName, readsLabels := onlyByName(match.NamespaceSelector)
 			match.NamespaceSelector, j.readsLabels = byName, j.readsLabels || readsLabels
+		}
+	}
+	j.inputParams, j.isInput = map[string][]map[string]any{}, map[[2]string]bool{}
+	for _, s := range params {
+		if r := s.request; !s.isDeletion() {
+			if j.isInput[[2]string{r.Namespace, r.Name}] = true; j.refersTo(r.Object) {
+				j.inputParams[r.Namespace] = append(j.inputParams[r.Namespace], r.Object)
+			}
 		}
 	}
 	j.compile = sync.OnceValues(func() (*apiserver.BoundPolicy, error) {
@@ -162,12 +170,12 @@ func (j *policyJudge) paramNamespace(namespace string) string {
 func (j *policyJudge) paramsFor(namespace string) []map[string]any {
 	kept := slices.DeleteFunc(slices.Clone(j.givenParams), func(given map[string]any) bool {
 		givenIn, givenName := standin.Identity(given, nil)
-		return slices.ContainsFunc(j.inputParams, func(input map[string]any) bool {
-			inputIn, inputName := standin.Identity(input, nil)
-			return inputName == givenName && (inputIn == "" || inputIn == cmp.Or(givenIn, j.paramNamespace(namespace)))
-		})
+		return j.isInput[[2]string{"", givenName}] || j.isInput[[2]string{cmp.Or(givenIn, j.paramNamespace(namespace)), givenName}]
 	})
-	return append(kept, j.inputParams...)
+	if j.paramKind != nil && j.paramKind.Namespaced {
+		return append(kept, j.inputParams[j.paramNamespace(namespace)]...)
+	}
+	return append(kept, j.inputParams[""]...)
 }
 
 // refersTo reports whether a parameter has the name or the labels that the binding looks for.

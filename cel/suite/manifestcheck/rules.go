@@ -9,6 +9,7 @@ import (
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/authentication/user"
 
@@ -21,55 +22,89 @@ import (
 	"github.com/quorate/quorate/cel/suite/syntax"
 )
 
-// builtInRules are shared, and must not be modified.
-var builtInRules = sync.OnceValues(func() (compiledRules, error) {
-	catalogue, err := cel.Load(rules.FS, ".")
-	if err != nil {
-		return compiledRules{}, err
-	}
-	crds, err := standin.QuorateCRDs()
-	if err != nil {
-		return compiledRules{}, err
-	}
-	return compileRules(&suite.Folder{Catalogue: catalogue, CRDs: crds})
-})
+// builtInCatalogue is shared, and must not be modified.
+var builtInCatalogue = sync.OnceValues(func() (*cel.Catalogue, error) { return cel.Load(rules.FS, ".") })
+
+// requestType is what decides which rules a request meets.
+type requestType struct {
+	resource  string
+	operation cel.Operation
+}
+
+func applies(rule *cel.Rule, t requestType) bool {
+	return slices.Contains(rule.AppliesTo(), t.resource) && rule.Covers(t.operation, cel.Main)
+}
 
 // compiledRules are a folder's rules, ready to judge any object.
 type compiledRules struct {
 	catalogue *cel.Catalogue
 	engine    *cel.Engine
+	covering  map[requestType][]*cel.Rule
 	reads     map[*cel.Rule]syntax.Reads
 }
 
-func compileRules(f *suite.Folder) (compiledRules, error) {
-	engine, err := cel.New(f.Catalogue, f.CRDs)
-	if err == nil {
-		engine, err = suite.WholeEngine(f, engine)
+func newCompiledRules(catalogue *cel.Catalogue) *compiledRules {
+	return &compiledRules{catalogue: catalogue, covering: map[requestType][]*cel.Rule{}, reads: map[*cel.Rule]syntax.Reads{}}
+}
+
+// cover adds a rule to those for a type of request if it applies to that, and reports whether it does.
+func (c *compiledRules) cover(t requestType, rule *cel.Rule) bool {
+	if !applies(rule, t) {
+		return false
 	}
+	if c.reads[rule] = syntax.ReadsOfRule(rule); t.operation == cel.Create && rule.In(cel.LayerCRD) && c.reads[rule].Variable("oldSelf") {
+		return false
+	}
+	c.covering[t] = append(c.covering[t], rule)
+	return true
+}
+
+// builtInRules has the *compiledRules for each requestType so far. Compiling all would take most of the time of a small check.
+var builtInRules sync.Map
+
+// compileBuiltInRules compiles the rules that can be evaluated for one type of request, with those of the resource's CRD.
+func compileBuiltInRules(t requestType) (*compiledRules, error) {
+	if known, ok := builtInRules.Load(t); ok {
+		return known.(*compiledRules), nil
+	}
+	catalogue, err := builtInCatalogue()
 	if err != nil {
-		return compiledRules{}, err
+		return nil, err
 	}
-	compiled := compiledRules{catalogue: f.Catalogue, engine: engine, reads: map[*cel.Rule]syntax.Reads{}}
-	for _, rule := range f.Catalogue.Rules {
-		compiled.reads[rule] = syntax.ReadsOfRule(rule)
+	crd, err := standin.QuorateCRD(t.resource)
+	if crd == nil {
+		return nil, err
 	}
+	compiled, needed := newCompiledRules(catalogue), &cel.Catalogue{Group: catalogue.Group}
+	for _, rule := range catalogue.Rules {
+		own := *rule
+		own.Resource, own.Resources, own.Layers = t.resource, nil, nil // A rule without a layer is not compiled, not even from the CRD.
+		if len(rule.Live) > 0 && applies(rule, t) {                    // It is skipped whatever else it reads.
+			compiled.covering[t] = append(compiled.covering[t], rule)
+		} else if compiled.cover(t, rule) && !compiled.reads[rule].Variable(cel.FactsVar) {
+			own.Layers = append(slices.Clone(rule.Layers), cel.LayerWebhook)
+		}
+		needed.Rules = append(needed.Rules, &own)
+	}
+	if compiled.engine, err = cel.New(needed, []*apiextensionsv1.CustomResourceDefinition{crd}); err != nil {
+		return nil, err
+	}
+	builtInRules.Store(t, compiled)
 	return compiled, nil
 }
 
-func (c *checker) addBuiltInRules() error {
-	compiled, err := builtInRules()
-	if err != nil {
-		return err
+func (c *checker) judgeByBuiltInRules(ctx context.Context, s *subject) cel.Verdict {
+	if s.of.Resource.Group != v1alpha1.Group {
+		return cel.Verdict{}
 	}
-	j := &catalogueJudge{checker: c, compiledRules: compiled, controller: suite.QuorateController, isBuiltIn: true}
-	c.judges = append(c.judges, j.judge)
-	return nil
-}
-
-// covers reports whether a rule is for the request's resource and operation.
-func covers(rule *cel.Rule, r *cel.Request) bool {
-	return slices.Contains(rule.AppliesTo(), r.Resource) && rule.Covers(r.Operation, cel.Main) &&
-		!(r.Operation == cel.Create && rule.In(cel.LayerCRD) && rule.Mentions("oldSelf"))
+	compiled, err := compileBuiltInRules(requestType{s.request.Resource, s.request.Operation})
+	if err != nil {
+		return cel.VerdictOf([]cel.Finding{{Rule: cel.EngineRule, Outcome: cel.RuleError, Message: err.Error()}})
+	}
+	if compiled == nil { // The inputs have the CRD of another release.
+		return cel.Verdict{}
+	}
+	return (&catalogueJudge{checker: c, compiledRules: compiled, controller: suite.QuorateController, isBuiltIn: true}).judge(ctx, s)
 }
 
 // bindsController needs a layer other than the webhook, which is not called for the controller.
@@ -82,9 +117,20 @@ func (c *checker) addCatalogue(f *suite.Folder) error {
 	if !f.HasRuleFiles() {
 		return nil
 	}
-	compiled, err := compileRules(f)
+	engine, err := cel.New(f.Catalogue, f.CRDs)
 	if err != nil {
 		return err
+	}
+	compiled := newCompiledRules(f.Catalogue)
+	if compiled.engine, err = suite.WholeEngine(f, engine); err != nil {
+		return err
+	}
+	for _, rule := range f.Catalogue.Rules {
+		for _, resource := range rule.AppliesTo() {
+			for _, operation := range rule.RunsOn() {
+				compiled.cover(requestType{resource, operation}, rule)
+			}
+		}
 	}
 	j := &catalogueJudge{checker: c, compiledRules: compiled, controller: f.Policy.Controller}
 	c.judges = append(c.judges, j.judge)
@@ -93,7 +139,7 @@ func (c *checker) addCatalogue(f *suite.Folder) error {
 
 type catalogueJudge struct {
 	*checker
-	compiledRules
+	*compiledRules
 	controller string
 	isBuiltIn  bool
 }
@@ -108,15 +154,13 @@ func (j *catalogueJudge) judge(ctx context.Context, s *subject) cel.Verdict {
 	if match != nil && !suite.HasLabels(r.Object, match.Labels) && !suite.HasLabels(r.OldObject, match.Labels) {
 		return cel.Verdict{}
 	}
+	r.Cluster = &manifestCluster{checker: j.checker, subject: s, group: j.catalogue.Group}
 	v, readPermissions := withAnyPermissions(ctx, r, j.engine.Judge)
 	v.Findings = slices.DeleteFunc(v.Findings, func(f cel.Finding) bool {
 		_, ok := j.catalogue.Rule(f.Rule)
-		return !ok && f.Rule != cel.EngineRule
+		return !ok && f.Rule != cel.EngineRule && !(j.isBuiltIn && s.of.IsEmbedded)
 	})
-	for _, rule := range j.catalogue.Rules {
-		if !covers(rule, &r) {
-			continue
-		}
+	for _, rule := range j.covering[requestType{r.Resource, r.Operation}] {
 		isOwn := func(f cel.Finding) bool { return f.Rule == rule.ID }
 		discard := func() {
 			v.Findings = slices.DeleteFunc(v.Findings, isOwn)
@@ -137,7 +181,7 @@ func (j *catalogueJudge) judge(ctx context.Context, s *subject) cel.Verdict {
 // lacks returns what makes a rule's verdict worthless.
 func (j *catalogueJudge) lacks(s *subject, rule *cel.Rule, objects bool) (_ need, ok bool) {
 	switch match := j.catalogue.Match; {
-	case len(rule.Live) > 0, j.reads[rule].Variable("facts"):
+	case len(rule.Live) > 0 && (j.isBuiltIn || j.reads[rule].StatusOfOthers()), j.reads[rule].Variable(cel.FactsVar):
 		return needsLive, true
 	case match != nil && len(match.Conditions) > 0: // They are part of the generated policies.
 		return needsServer, true
@@ -161,22 +205,12 @@ func (c *checker) notePartial(s *subject, name string, r syntax.Reads, readPermi
 	}
 }
 
-// offline is a cluster that cannot be read, and remembers that a rule has tried.
-type offline struct{ wasRead bool }
-
-func (o *offline) Read(cel.LiveTarget) (any, error) {
-	o.wasRead = true
-	return nil, cel.ErrNoCluster
-}
-
-func (*offline) NamespaceLabels(string) (map[string]string, error) { return nil, cel.ErrNoCluster }
-
 // addUserRule only warns of an unknown zone, because a stored rule with one stays in effect.
 func (c *checker) addUserRule(own *suite.UserRule) {
 	for _, p := range own.UnknownZones {
 		c.Warn(own.Place(c.FS, p), p.Field+": "+p.Message+"; kubectl apply refuses a new or changed spec with this zone")
 	}
-	if !c.isGiven(own.Manifest) {
+	if !c.isGiven[own.Manifest.Place()] {
 		c.warnOfUserRule(own)
 	}
 	c.judges = append(c.judges, c.userRuleJudge(cel.CompileUserRule(own.Object)))
@@ -188,9 +222,12 @@ func (c *checker) userRuleJudge(own *cel.UserRule) manifestJudge {
 	byName, readsLabels := onlyByName(selector)
 	engine := new(cel.Engine).WithUserRules(own)
 	return func(ctx context.Context, s *subject) cel.Verdict {
+		if s.of.Resource.Group != v1alpha1.Group || !applies(rule, requestType{s.request.Resource, s.request.Operation}) ||
+			s.request.User.Username == suite.QuorateController {
+			return cel.Verdict{}
+		}
 		namespace, isKnown := c.namespaceLabels(s.request.Namespace)
-		if !isKnown && !suite.Selects(byName, namespace) || isKnown && !suite.Selects(selector, namespace) ||
-			s.of.Resource.Group != v1alpha1.Group || !covers(rule, s.request) || s.request.User.Username == suite.QuorateController {
+		if !isKnown && !suite.Selects(byName, namespace) || isKnown && !suite.Selects(selector, namespace) {
 			return cel.Verdict{}
 		}
 		lacksNamespace, lacksUser := readsLabels && !isKnown, reads.User() && c.User == nil
@@ -203,8 +240,7 @@ func (c *checker) userRuleJudge(own *cel.UserRule) manifestJudge {
 		if lacksNamespace || lacksUser {
 			return cel.Verdict{}
 		}
-		// The live state matters only if the rest of the expression does not decide.
-		cluster, r := &offline{}, *s.request
+		cluster, r := &manifestCluster{checker: c, subject: s, group: v1alpha1.Group}, *s.request
 		r.Cluster, r.Authorizer = cluster, casefile.Granted{}
 		if c.User == nil {
 			r.User = anyUser
@@ -212,16 +248,21 @@ func (c *checker) userRuleJudge(own *cel.UserRule) manifestJudge {
 		if rule.ExceptionFor(&r) != nil { // It admits the request whatever the live state and the permissions are.
 			return engine.Judge(ctx, &r)
 		}
-		f, violated := own.Violation(ctx, &r)
-		if violated && (f.Outcome == cel.RuleError && cluster.wasRead || s.lacksStatus(reads)) {
-			c.skip(s, needsLive, rule.ID)
-			return cel.Verdict{}
+		v, readPermissions := withAnyPermissions(ctx, r, engine.Judge)
+		violated := len(v.Findings)+len(v.Warnings)+len(v.Audited) > 0
+		// The status of other objects matters only if the rest of the expression does not decide.
+		if s.lacksStatus(reads) || cluster.wasRead && (reads.Variable(cel.FactsVar) || reads.StatusOfOthers()) {
+			if !violated || reads.Variable(cel.FactsVar) || !isViolatedWithAnyStatus(ctx, own, r, cluster) {
+				c.skip(s, needsLive, rule.ID)
+				v, violated = cel.Verdict{}, false
+			}
 		}
 		if e := exceptionForSomeUser(rule, r); violated && c.User == nil && e != nil {
 			c.Warn(s.Source().At(), fmt.Sprintf("the exception %s of rule %s admits this request for some users; set --as", e.Name, rule.ID))
 		}
-		v, readPermissions := withAnyPermissions(ctx, r, engine.Judge)
-		c.notePartial(s, rule.ID, reads, readPermissions)
+		if !violated {
+			c.notePartial(s, rule.ID, reads, readPermissions)
+		}
 		return v
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite/manifestfile"
 	"github.com/quorate/quorate/cel/suite/results"
@@ -20,7 +21,7 @@ import (
 // need is what a check lacks.
 type need struct {
 	what string
-	// remedy says how to supply it. It is empty for what only a cluster has, which a strict check accepts.
+	// remedy says how to supply it. It is empty for what only a cluster has, which fails no check.
 	remedy string
 	// ofRule is true if rules and policies are skipped, and false for objects and files.
 	ofRule bool
@@ -33,6 +34,7 @@ var (
 	needsParamNamespace = need{"the namespace of their parameters", "set metadata.namespace in the parameters", true}
 	needsPolicy         = need{"the policy that a binding names", "add it with --rules", true}
 	needsVersion        = need{"the object in an API version that they name", "change the manifest's apiVersion", true}
+	needsOwnEngine      = need{"the engine that they are written for", "check with that engine, and leave them out of --rules", true}
 	needsPermissions    = need{"the user's permissions", "", true}
 	needsLive           = need{"the live state", "", true}
 	needsMetadata       = need{"the metadata that the API server sets", "", true}
@@ -40,7 +42,7 @@ var (
 	needsAdmission      = need{"an API server that applies them", "", true}
 
 	needsCRD          = need{what: "their CRD", remedy: "add it with --rules"}
-	needsRecursion    = need{what: "reading subdirectories", remedy: "name them, or write DIR/..."}
+	needsLink         = need{what: "following links to directories", remedy: "name them too"}
 	needsKustomize    = need{what: "running Kustomize", remedy: "check the output of kubectl kustomize"}
 	needsValidFile    = need{what: "a file that can be read as manifests", remedy: "correct its name or its syntax"}
 	needsOneManifest  = need{what: "a single manifest of each object", remedy: "remove the others, or check them separately"}
@@ -65,54 +67,55 @@ func (c *checker) noteSkip(n need, name string) {
 
 // skip records that something was not checked for one object.
 func (c *checker) skip(s *subject, n need, name string) {
-	if n == needsLive {
-		if s.isUnchanged() {
-			return
-		}
-		s.liveRules = append(s.liveRules, name)
+	if n == needsLive && s.isUnchanged {
+		return
 	}
 	c.noteSkip(n, name)
 	s.isSkipped = s.isSkipped || n.remedy != "" || !n.ofRule
-	if gap := n.describe(name); n.remedy != "" && !slices.Contains(s.gaps, gap) {
+	if n.remedy == "" || !c.Strict && !n.ofRule && s.Group() != v1alpha1.Group {
+		return
+	}
+	if gap := n.describe(name); !slices.Contains(s.gaps, gap) {
 		s.gaps = append(s.gaps, gap)
 	}
 }
 
-// skipAt records a skip that concerns no single object.
+// skipAt fails the check for a skip that concerns no single object.
 func (c *checker) skipAt(at manifestfile.Position, n need, name string) {
 	c.noteSkip(n, name)
-	if c.Strict && n.remedy != "" {
-		c.Problems(at.File, manifestfile.Source{}.Errorf(at, "%s", n.describe(name)))
-	}
+	c.Problems(at.File, manifestfile.Source{}.Errorf(at, "%s", n.describe(name)))
 }
 
 func (c *checker) skipFile(n need, path string) { c.skipAt(manifestfile.Position{File: path}, n, path) }
 
-// fewRules is how many skipped rules a line names.
+// fewRules is how many built-in rules a line names.
 const fewRules = 3
 
-func (c *checker) reportLiveRules(s *subject) {
-	rules := slices.Compact(slices.Sorted(slices.Values(s.liveRules)))
-	if len(rules) == 0 {
-		return
+// briefly names the user's rules, and counts the built-in ones. It is empty if those are few.
+func briefly(n need, names []string) string {
+	catalogue, err := builtInCatalogue()
+	if err != nil {
+		return ""
 	}
-	object := ", for " + c.keyOf(s.Manifest, s.of).String()
-	note := results.Problem{Kind: results.KindNotJudged, At: s.Source().At(), Message: needsLive.describe(rules...) + object}
-	if len(rules) > fewRules {
-		note.Brief = needsLive.describe(fmt.Sprintf("%d rules", len(rules))) + object + "; -v lists them"
+	own := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, isBuiltIn := catalogue.Rule(name)
+		return isBuiltIn
+	})
+	if builtIn := len(names) - len(own); builtIn > fewRules {
+		return n.describe(append(own, fmt.Sprintf("%d built-in rules", builtIn))...) + "; -v lists them"
 	}
-	c.liveNotes = append(c.liveNotes, note)
+	return ""
 }
 
 func (c *checker) reportSkips() {
 	rules := map[string]bool{}
-	for _, n := range slices.SortedFunc(maps.Keys(c.skipped), func(a, b need) int { return strings.Compare(a.what, b.what) }) {
+	for _, n := range slices.SortedFunc(maps.Keys(c.skipped), func(a, b need) int { return strings.Compare(a.describe(), b.describe()) }) {
+		names := slices.Sorted(maps.Keys(c.skipped[n]))
+		note := results.Problem{Kind: results.KindNotJudged, Message: n.describe(names...)}
 		if n == needsLive {
-			c.Report.Notes = append(c.Report.Notes, c.liveNotes...)
-		} else {
-			names := slices.Sorted(maps.Keys(c.skipped[n]))
-			c.Report.Notes = append(c.Report.Notes, results.Problem{Kind: results.KindNotJudged, Message: n.describe(names...)})
+			note.Brief = briefly(n, names)
 		}
+		c.Report.Notes = append(c.Report.Notes, note)
 		if n.ofRule {
 			maps.Copy(rules, c.skipped[n])
 		}

@@ -24,7 +24,17 @@ const (
 
 // FaultsIn converts the errors of a validation, whose order is random.
 func FaultsIn(errs field.ErrorList) (faults []Fault) {
+	isMistyped := map[string]bool{}
 	for _, e := range errs {
+		isMistyped[e.Field] = isMistyped[e.Field] || e.Type == field.ErrorTypeTypeInvalid
+	}
+	for _, e := range errs {
+		if isMistyped[e.Field] && e.Type == field.ErrorTypeInvalid { // What is no time does not match the pattern of a time either.
+			continue
+		}
+		if strings.Contains(e.Detail, "must be of type date-time") {
+			e.Detail = "must be a time such as 2030-01-07T08:00:00+01:00"
+		}
 		faults = append(faults, Fault{SplitPath(e.Field), strings.TrimPrefix(e.Error(), "<nil>: "), e.Type})
 	}
 	slices.SortFunc(faults, func(a, b Fault) int { return strings.Compare(a.Problem, b.Problem) })

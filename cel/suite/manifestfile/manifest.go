@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -63,10 +64,11 @@ func (m Manifest) Is(apiVersion, kind string) bool {
 	return m.Kind() == kind && m.APIVersion() == apiVersion
 }
 
-// IsSame reports whether both are at one place of one file. Several paths can lead to a file.
-func (m Manifest) IsSame(other Manifest) bool {
-	return other.Node.Line == m.Node.Line && other.Node.Column == m.Node.Column && path.Clean(other.File) == path.Clean(m.File)
-}
+// Place identifies a manifest, although several paths can lead to its file.
+func (m Manifest) Place() Position { return Position{path.Clean(m.File), m.Node.Line, m.Node.Column} }
+
+// IsSame reports whether both are at one place of one file.
+func (m Manifest) IsSame(other Manifest) bool { return m.Place() == other.Place() }
 
 func (m Manifest) Group() string {
 	return schema.FromAPIVersionAndKind(m.APIVersion(), "").Group
@@ -104,10 +106,13 @@ func (m Manifest) Errorf(path []string, format string, args ...any) error {
 	return m.Source().Errorf(m.Source().At(path...), format, args...)
 }
 
-// Object decodes with kubectl's library, so that each value means what it does to kubectl.
+// Object decodes a manifest so that each value means what it does to kubectl. kubectl's library decides for all but the plain values.
 func (m Manifest) Object() (object map[string]any, _ error) {
 	if key := yamlfile.Twice(m.Node); key != nil {
 		return nil, yamlfile.At(m.File, key, "duplicate field %q; remove one", key.Value)
+	}
+	if value, ok := plainValue(m.Node); ok && m.Node.Kind == yaml.MappingNode {
+		return value.(map[string]any), nil
 	}
 	text, err := yaml.Marshal(Writable(m.Node))
 	if err == nil {
@@ -120,6 +125,45 @@ func (m Manifest) Object() (object map[string]any, _ error) {
 		return nil, m.Errorf(nil, "the manifest cannot be read: %v", err)
 	}
 	return object, nil
+}
+
+// oldBooleans are strings in YAML 1.2, but kubectl reads YAML 1.1.
+var oldBooleans = strings.Fields("y Y yes Yes YES n N no No NO on On ON off Off OFF")
+
+// plainValue converts a node that has only strings, decimal integers, true, false and null, which all versions of YAML agree on.
+// Writing it and reading it again would take most of the time of a check.
+func plainValue(n *yaml.Node) (_ any, ok bool) {
+	switch tag := n.ShortTag(); {
+	case n.Style&yaml.TaggedStyle != 0:
+	case n.Kind == yaml.MappingNode:
+		fields := make(map[string]any, len(n.Content)/2)
+		for pair := range slices.Chunk(n.Content, 2) {
+			if fields[pair[0].Value], ok = plainValue(pair[1]); !ok || !isPlainString(pair[0]) {
+				return nil, false
+			}
+		}
+		return fields, true
+	case n.Kind == yaml.SequenceNode:
+		items := make([]any, len(n.Content))
+		for i, item := range n.Content {
+			if items[i], ok = plainValue(item); !ok {
+				return nil, false
+			}
+		}
+		return items, true
+	case tag == "!!int":
+		number, err := strconv.ParseInt(n.Value, 10, 64)
+		return number, err == nil && strconv.FormatInt(number, 10) == n.Value
+	case tag == "!!bool":
+		return strings.EqualFold(n.Value, "true"), true
+	case tag == "!!null":
+		return nil, true
+	}
+	return n.Value, isPlainString(n)
+}
+
+func isPlainString(n *yaml.Node) bool {
+	return n.ShortTag() == "!!str" && n.Style&yaml.TaggedStyle == 0 && (n.Style != 0 || !slices.Contains(oldBooleans, n.Value))
 }
 
 // Decode fills in a Go type, and refuses unknown fields.

@@ -11,7 +11,6 @@ import (
 	"go.yaml.in/yaml/v3"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	kubeyaml "sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/cel/suite/manifestfile"
 	"github.com/quorate/quorate/cel/yamlfile"
@@ -76,15 +75,12 @@ func DecodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefini
 	if is, want := yamlfile.Field(n, "apiVersion"), apiextensionsv1.SchemeGroupVersion.String(); !is.IsZero() && is.Value != want {
 		return nil, yamlfile.At(file, is, "the CRD uses %s, which no supported Kubernetes version serves; convert it to %s, with a schema in each of spec.versions", is.Value, want)
 	}
-	// By way of kubectl's own library, so that each value means what it does to kubectl.
-	crd := &apiextensionsv1.CustomResourceDefinition{}
-	text, err := yaml.Marshal(manifestfile.Writable(n))
+	m, crd := manifestfile.Manifest{File: file, Node: n}, &apiextensionsv1.CustomResourceDefinition{}
+	object, err := m.Object()
 	if err == nil {
-		err = kubeyaml.Unmarshal(text, crd)
+		err = manifestfile.ViaJSON(object, crd)
 	}
 	if err != nil {
-		m := manifestfile.Manifest{File: file, Node: n}
-		object, _ := m.Object() // Without it, the error has the position of the whole CRD.
 		if wrong := manifestfile.Only(manifestfile.DecodeTyped(object, crd, manifestfile.FieldPath{}), field.ErrorTypeTypeInvalid); len(wrong) > 0 {
 			node, _ := manifestfile.Descend(n, wrong[0].Path)
 			return nil, yamlfile.At(file, node, "%s", wrong[0].Problem)

@@ -41,9 +41,11 @@ type Kind struct {
 	// whose CRD is not known has none of them.
 	BuiltIn *resources.BuiltIn
 	// Served is false for a version that a CRD has switched off, or that Kubernetes has removed.
-	Served   bool
-	CRD      *apiextensionsv1.CustomResourceDefinition
-	crdLayer func() (apiserver.Layered, error)
+	Served bool
+	CRD    *apiextensionsv1.CustomResourceDefinition
+	// IsEmbedded is true if the CRD is one of this binary's.
+	IsEmbedded bool
+	crdLayer   func() (apiserver.Layered, error)
 }
 
 // ErrNoSchema says that no CRD defines a rule's resource.
@@ -75,6 +77,9 @@ func NewKind(crd *apiextensionsv1.CustomResourceDefinition) (*Kind, error) {
 		Resource:   runtimeschema.GroupVersionResource{Group: crd.Spec.Group, Version: v.Name, Resource: crd.Spec.Names.Plural},
 		Namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped, Served: v.Served, CRD: crd,
 		crdLayer: sync.OnceValues(func() (apiserver.Layered, error) {
+			if err := checkSizes(crd); err != nil {
+				return nil, err
+			}
 			return apiserver.NewCRDLayer(&cel.Catalogue{}, []*apiextensionsv1.CustomResourceDefinition{crd})
 		}),
 	}

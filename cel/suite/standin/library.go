@@ -3,13 +3,17 @@ package standin
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel/suite/manifestfile"
+	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -21,14 +25,66 @@ const (
 	UserRuleKind = "AdmissionRule"
 )
 
-// QuorateCRDs are shared, and must not be modified.
-var QuorateCRDs = sync.OnceValues(manifests.LoadCRDs)
+// embeddedCRDs decode Quorate's CRDs, each when it is first needed. The keys are their plurals.
+var embeddedCRDs = sync.OnceValue(func() map[string]func() (*apiextensionsv1.CustomResourceDefinition, error) {
+	all := map[string]func() (*apiextensionsv1.CustomResourceDefinition, error){}
+	files, _ := fs.Glob(manifests.CRDs, "crd/*.yaml") // The pattern is valid.
+	for _, file := range files {
+		_, plural, _ := strings.Cut(yamlfile.Stem(file), "_")
+		all[plural] = sync.OnceValues(func() (*apiextensionsv1.CustomResourceDefinition, error) {
+			crds, err := readCRDFile(manifests.CRDs, file)
+			return append(crds, nil)[0], err
+		})
+	}
+	return all
+})
+
+// QuorateCRD returns the CRD with a plural, or nil. It is shared, and must not be modified.
+func QuorateCRD(plural string) (*apiextensionsv1.CustomResourceDefinition, error) {
+	if decode, ok := embeddedCRDs()[plural]; ok {
+		return decode()
+	}
+	return nil, nil
+}
+
+// QuorateCRDs returns each QuorateCRD, sorted by name.
+func QuorateCRDs() (all []*apiextensionsv1.CustomResourceDefinition, _ error) {
+	for _, plural := range slices.Sorted(maps.Keys(embeddedCRDs())) {
+		crd, err := QuorateCRD(plural)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, crd)
+	}
+	return all, nil
+}
 
 // Library holds the manifests of a folder, and finds the kinds that they, Quorate and Kubernetes define.
 type Library struct {
 	Manifests []manifestfile.Manifest
 	kinds     map[schema.GroupVersionKind]*Kind
-	served    []servedKind
+	// guessed has the kinds without a CRD.
+	guessed map[schema.GroupVersionKind]*Kind
+	served  []servedKind
+	// byKind and byName have the first indexed of the manifests.
+	byKind  map[string][]manifestfile.Manifest
+	byName  map[[2]string]manifestfile.Manifest
+	indexed int
+}
+
+// index adds the manifests that are new since the last call.
+func (l *Library) index() {
+	if l.byKind == nil {
+		l.guessed = map[schema.GroupVersionKind]*Kind{}
+		l.byKind, l.byName = map[string][]manifestfile.Manifest{}, map[[2]string]manifestfile.Manifest{}
+	}
+	for _, m := range l.Manifests[l.indexed:] {
+		l.byKind[m.Kind()] = append(l.byKind[m.Kind()], m)
+		if key := [2]string{m.Kind(), m.Name()}; l.byName[key].Node == nil {
+			l.byName[key] = m
+		}
+	}
+	l.indexed = len(l.Manifests)
 }
 
 // AddCRDs adds the CRDs that the globs match. The other kinds in those files are ignored.
@@ -49,37 +105,38 @@ func (l *Library) AddCRDs(fsys fs.FS, dir string, globs []string) error {
 	return nil
 }
 
+// All returns the manifests of a kind. The caller must not modify the list.
 func (l *Library) All(kind string) []manifestfile.Manifest {
-	return slices.DeleteFunc(slices.Clone(l.Manifests), func(m manifestfile.Manifest) bool { return m.Kind() != kind })
+	l.index()
+	return l.byKind[kind]
 }
 
 func (l *Library) Find(kind, name string) (manifestfile.Manifest, bool) {
-	i := slices.IndexFunc(l.Manifests, func(m manifestfile.Manifest) bool { return m.Kind() == kind && m.Name() == name })
-	if i < 0 {
-		return manifestfile.Manifest{}, false
-	}
-	return l.Manifests[i], true
+	l.index()
+	m, ok := l.byName[[2]string{kind, name}]
+	return m, ok
 }
 
 // crdOf returns the CRD of a group whose kind or plural is name, reduced to one version. It returns
 // nil if there is none.
-func (l *Library) crdOf(version schema.GroupVersion, name string) (*apiextensionsv1.CustomResourceDefinition, error) {
+func (l *Library) crdOf(version schema.GroupVersion, name string) (_ *apiextensionsv1.CustomResourceDefinition, isEmbedded bool, _ error) {
 	for _, m := range l.All(CRDKind) {
 		if m.Field("spec", "group").Value == version.Group && (m.Field("spec", "names", "kind").Value == name || m.Field("spec", "names", "plural").Value == name) {
 			crd, problem := DecodeCRD(m.File, m.Node)
 			if problem != nil {
-				return nil, problem
+				return nil, false, problem
 			}
-			return OnlyVersion(crd, version.Version), nil
+			return OnlyVersion(crd, version.Version), false, nil
 		}
 	}
-	crds, err := QuorateCRDs()
-	for _, crd := range crds {
-		if crd.Spec.Group == version.Group && (crd.Spec.Names.Kind == name || crd.Spec.Names.Plural == name) {
-			return OnlyVersion(crd, version.Version), nil
-		}
+	if version.Group != v1alpha1.Group {
+		return nil, false, nil
 	}
-	return nil, err
+	crd, err := QuorateCRD(strings.TrimSuffix(strings.ToLower(name), "s") + "s") // Each of Quorate's plurals is formed so.
+	if crd == nil || crd.Spec.Names.Kind != name && crd.Spec.Names.Plural != name {
+		return nil, false, err
+	}
+	return OnlyVersion(crd, version.Version), true, nil
 }
 
 // OnlyVersion returns a copy that has only one version and stores it, or nil if there is no such version.
@@ -102,16 +159,19 @@ func (l *Library) KindOf(version schema.GroupVersion, name string) (*Kind, error
 		return k, nil
 	}
 	var found *Kind
-	for _, k := range KnownBuiltIns() {
-		if k.Resource.GroupVersion() == version && (k.Name == name || k.Resource.Resource == name) {
-			found = k
+	if version.Group != v1alpha1.Group { // Listing the built-in kinds takes milliseconds.
+		for _, k := range KnownBuiltIns() {
+			if k.Resource.GroupVersion() == version && (k.Name == name || k.Resource.Resource == name) {
+				found = k
+			}
 		}
 	}
 	if found == nil {
-		crd, err := l.crdOf(version, name)
+		crd, isEmbedded, err := l.crdOf(version, name)
 		if crd != nil {
-			found, err = NewKind(crd)
-			if m, ok := l.Find(CRDKind, crd.Name); ok && err != nil {
+			if found, err = NewKind(crd); err == nil {
+				found.IsEmbedded = isEmbedded
+			} else if m, ok := l.Find(CRDKind, crd.Name); ok {
 				err = m.Errorf([]string{"spec", "versions"}, "%v", err)
 			}
 		}

@@ -23,9 +23,18 @@ func (l *Library) Resolve(m manifestfile.Manifest) (*Kind, error) {
 		return nil, m.Errorf(nil, NotAManifest)
 	}
 	gvk := version.WithKind(m.Kind())
+	l.index()
+	if k, ok := l.guessed[gvk]; ok {
+		return k, nil
+	}
 	k, err := l.KindOf(version, gvk.Kind)
 	if err != nil || k != nil && k.Name == gvk.Kind && k.Served {
 		return k, err
+	}
+	if gvk == APIService || !l.knowsGroup(gvk.Group) {
+		k = GuessKind(gvk, l.NamedResources(gvk.Group))
+		k.Namespaced, l.guessed[gvk] = gvk != APIService, k
+		return k, nil
 	}
 	var elsewhere []string
 	for _, other := range l.servedKinds() {
@@ -35,10 +44,6 @@ func (l *Library) Resolve(m manifestfile.Manifest) (*Kind, error) {
 	}
 	slices.Sort(elsewhere)
 	switch {
-	case gvk == APIService || !l.knowsGroup(gvk.Group):
-		k = GuessKind(gvk, l.NamedResources(gvk.Group))
-		k.Namespaced = gvk != APIService
-		return k, nil
 	case len(elsewhere) > 0:
 		return nil, m.Errorf([]string{"apiVersion"}, "apiVersion: %s is not served in %s; use %s", gvk.Kind, version, strings.Join(slices.Compact(elsewhere), " or "))
 	case gvk.Group == v1alpha1.Group:
@@ -72,7 +77,6 @@ func (l *Library) servedKinds() []servedKind {
 		}
 	}
 	crds, _ := QuorateCRDs() // kindOf reports the error.
-	crds = slices.Clone(crds)
 	for _, m := range l.All(CRDKind) {
 		if crd, problem := DecodeCRD(m.File, m.Node); problem == nil {
 			crds = append(crds, crd)

@@ -1,6 +1,7 @@
 package standin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/crdschema"
 	"github.com/quorate/quorate/cel/internal/expr"
 	"github.com/quorate/quorate/cel/suite/manifestfile"
 )
@@ -32,6 +34,9 @@ func crdFaults(written *apiextensionsv1.CustomResourceDefinition) (faults []mani
 	defer expr.Catch(func(cause error) {
 		faults = []manifestfile.Fault{{Path: []string{"spec"}, Problem: "spec: " + cause.Error(), Class: field.ErrorTypeInvalid}}
 	})
+	if err := checkSizes(written); err != nil {
+		return []manifestfile.Fault{{Path: []string{"spec", "versions"}, Problem: err.Error(), Class: field.ErrorTypeInvalid}}
+	}
 	crd, internal := written.DeepCopy(), &apiextensions.CustomResourceDefinition{}
 	crd.Status = apiextensionsv1.CustomResourceDefinitionStatus{}
 	apiextensionsv1.SetObjectDefaults_CustomResourceDefinition(crd)
@@ -61,6 +66,24 @@ func crdFaults(written *apiextensionsv1.CustomResourceDefinition) (faults []mani
 	}
 	slices.SortFunc(costs, func(a, b manifestfile.Fault) int { return strings.Compare(a.Problem, b.Problem) })
 	return append(manifestfile.FaultsIn(invalid), costs...)
+}
+
+// checkSizes refuses a CRD with a rule that would keep the compiler busy.
+func checkSizes(crd *apiextensionsv1.CustomResourceDefinition) (excess error) {
+	limits := expr.Limits{PerExpression: true}
+	for _, version := range crd.Spec.Versions {
+		if version.Schema == nil || version.Schema.OpenAPIV3Schema == nil {
+			continue
+		}
+		crdschema.EachNode(version.Schema.OpenAPIV3Schema.DeepCopy(), "", func(path string, node *apiextensionsv1.JSONSchemaProps) {
+			for _, rule := range node.XValidations {
+				if err := cmp.Or(limits.Add("", rule.Rule), limits.Add("", rule.MessageExpression)); err != nil && excess == nil {
+					excess = fmt.Errorf("spec.versions: a rule at %q of version %s: %w", path, version.Name, err)
+				}
+			}
+		})
+	}
+	return excess
 }
 
 // costFault names the version of Kubernetes, because each estimates costs differently.

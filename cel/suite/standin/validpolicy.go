@@ -100,6 +100,9 @@ var (
 // expressions checks the lists that have CEL.
 func (o *objections) expressions(spec *field.Path, p *admissionv1.ValidatingAdmissionPolicy) {
 	defer expr.Catch(func(cause error) { o.refuseIf(true, spec, cause.Error()) })
+	if o.isOversized(spec, p) {
+		return
+	}
 	compiler, err := admissioncel.NewCompositedCompiler(policyEnv())
 	if err != nil {
 		o.add(field.InternalError(spec, err))
@@ -136,6 +139,31 @@ func (o *objections) expressions(spec *field.Path, p *admissionv1.ValidatingAdmi
 		o.refuseIf(len(strings.TrimSpace(a.ValueExpression)) > 5<<10, at.Child("valueExpression"), "must have at most 5120 bytes")
 		o.compiled(at.Child("valueExpression"), compiler.CompileCELExpression(&validating.AuditAnnotationCondition{ValueExpression: a.ValueExpression}, all, mode))
 	}
+}
+
+// isOversized reports the first expression that would keep the compiler busy.
+func (o *objections) isOversized(spec *field.Path, p *admissionv1.ValidatingAdmissionPolicy) (found bool) {
+	limits := expr.Limits{PerExpression: true}
+	add := func(at *field.Path, name, expression string) {
+		if err := limits.Add(name, expression); err != nil && !found {
+			found = true
+			o.refuseIf(true, at, err.Error())
+		}
+	}
+	for i, c := range p.Spec.MatchConditions {
+		add(spec.Child("matchConditions").Index(i).Child("expression"), "", c.Expression)
+	}
+	for i, v := range p.Spec.Variables {
+		add(spec.Child("variables").Index(i).Child("expression"), v.Name, v.Expression)
+	}
+	for i, v := range p.Spec.Validations {
+		add(spec.Child("validations").Index(i).Child("expression"), "", v.Expression)
+		add(spec.Child("validations").Index(i).Child("messageExpression"), "", v.MessageExpression)
+	}
+	for i, a := range p.Spec.AuditAnnotations {
+		add(spec.Child("auditAnnotations").Index(i).Child("valueExpression"), "", a.ValueExpression)
+	}
+	return found
 }
 
 func (o *objections) compiled(at *field.Path, result admissioncel.CompilationResult) {

@@ -86,3 +86,13 @@ func (r Reads) User() bool {
 func (r Reads) StatusBeyond(known []string) bool {
 	return slices.ContainsFunc(r.Fields["status"], func(name string) bool { return !slices.Contains(known, name) })
 }
+
+// StatusOfOthers reports whether a status is read that may be neither that of self nor that of oldSelf.
+func (r Reads) StatusOfOthers() bool {
+	for parent, names := range r.Fields {
+		if parent != expr.Self && parent != expr.OldSelf && slices.Contains(names, "status") {
+			return true
+		}
+	}
+	return false
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -25,20 +26,21 @@ import (
 const checkHelp = `Check manifests against their schemas, Quorate's built-in rules and your own
 rules. No cluster is needed.
 
-FILE is a file, a directory of .yaml, .yml and .json files, DIR/... for a directory
-and all below it, or - for standard input. CRDs, Namespaces, bound policies,
-parameters and AdmissionRules among the files are used to check the other objects.
+FILE is a file, a directory with the .yaml, .yml and .json files in and below it, or
+- for standard input. CRDs, Namespaces, bound policies, parameters, AdmissionRules
+and a rule's live objects among the files are used to check the other objects.
 
 Each manifest is checked as a creation, or as an update if --old has an object of
 the same kind, namespace and name. With --prune, an object that is only in --old is
 checked as a deletion.
 
 --rules adds AdmissionRules, rule files, ValidatingAdmissionPolicies, bindings,
-parameters and CRDs. What cannot be checked is listed as skipped. With --strict, a
-skip fails the check if a file or a flag could resolve it. Use --strict in CI.
+parameters and CRDs. What cannot be checked is listed as skipped. A skip that a file
+or a flag could resolve fails the check if it concerns a rule, a policy or one of
+Quorate's objects. With --strict, it also fails for any other object.
 
-Exit codes: 0 nothing was refused, 1 a manifest was refused, a file is invalid or
---strict found a skip, 2 usage error.`
+Exit codes: 0 success, 1 a manifest was refused, a file is invalid or a skip failed
+the check, 2 usage error.`
 
 // checkFlags are the flags of policy check.
 type checkFlags struct {
@@ -55,7 +57,7 @@ func newCheckCommand() *cobra.Command {
 		Short: "Check manifests against the built-in rules and your own, without a cluster",
 		Long:  checkHelp,
 		Example: `  quorate policy check orders.yaml
-  quorate policy check --strict --rules policies/... --old ../base/deploy/... deploy/...
+  quorate policy check --strict --rules policies --old ../base/deploy deploy
   helm template ./chart | quorate policy check --strict --rules policies -o github -`,
 		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, paths []string) error {
@@ -66,6 +68,7 @@ func newCheckCommand() *cobra.Command {
 			if err != nil {
 				return cli.UsageError(err)
 			}
+			defer collectLessOften(slices.Concat(inputs, f.Old))()
 			report, err := manifestcheck.Check(cmd.Context(), suite.HostFS{}, inputs, f.CheckOptions)
 			if err != nil {
 				return err
@@ -81,10 +84,10 @@ func newCheckCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.Rules, "rules", nil, "manifest file, directory or DIR/... with your own rules; can be repeated")
-	flags.StringArrayVar(&f.old, "old", nil, "file, directory or DIR/... with the manifests before the change; can be repeated")
+	flags.StringArrayVar(&f.Rules, "rules", nil, "file or directory with your own rules; can be repeated")
+	flags.StringArrayVar(&f.old, "old", nil, "file or directory with the manifests before the change; can be repeated")
 	flags.BoolVar(&f.Prune, "prune", false, "check each object that is only in --old as a deletion")
-	flags.BoolVar(&f.Strict, "strict", false, "fail on a skip that a file or a flag could resolve")
+	flags.BoolVar(&f.Strict, "strict", false, "fail on every skip that a file or a flag could resolve")
 	flags.StringVarP(&f.Namespace, "namespace", "n", "default", "namespace of the manifests that do not set one")
 	flags.StringArrayVar(&f.namespaceLabels, "namespace-labels", nil, `labels of each namespace that has no manifest, as KEY=VALUE,...; "" for none`)
 	flags.StringVar(&f.user, "as", "", "name of the requesting user")
@@ -94,6 +97,22 @@ func newCheckCommand() *cobra.Command {
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also list the manifests that passed, and all skipped rules")
 	cli.AddOutputFlag(cmd, &f.output, results.Formats)
 	return cmd
+}
+
+// smallInput is a size of manifests in bytes for which five times the live heap is still below 300 MiB.
+const smallInput = 1 << 20
+
+// collectLessOften saves the fifth of a small check's time that goes to garbage collection, unless GOGC is set.
+func collectLessOften(inputs []manifestcheck.Input) (restore func()) {
+	size := 0
+	for _, in := range inputs {
+		size += len(in.Data)
+	}
+	if size > smallInput || os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	before := debug.SetGCPercent(400)
+	return func() { debug.SetGCPercent(before) }
 }
 
 // complete fills in the options, and returns the files to check.
@@ -148,9 +167,10 @@ func impersonated(name string, groups []string) *authenticationv1.UserInfo {
 	return &authenticationv1.UserInfo{Username: name, Groups: groups}
 }
 
-// read also records the subdirectories that no path covers.
+// read reads each file once. It also records the links to directories that no path names.
 func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []manifestcheck.Input, _ error) {
-	var unread []string
+	var links []string
+	isRead := map[string]bool{}
 	for _, path := range paths {
 		if path == "-" {
 			data, err := io.ReadAll(stdin)
@@ -160,15 +180,19 @@ func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []manifestche
 			inputs = append(inputs, manifestcheck.Input{Name: "standard input", Data: data}.ByTemplate()...)
 			continue
 		}
-		files, left, err := manifestcheck.ManifestFiles(suite.HostFS{}, filepath.ToSlash(path))
+		files, found, err := manifestcheck.ManifestFiles(suite.HostFS{}, filepath.ToSlash(path))
 		switch {
 		case err != nil:
 			return nil, err
 		case len(files) == 0:
-			return nil, fmt.Errorf("directory %s has no .yaml, .yml or .json file; DIR/... also reads subdirectories", path)
+			return nil, fmt.Errorf("directory %s has no .yaml, .yml or .json file", path)
 		}
-		unread = append(unread, left...)
+		links = append(links, found...)
 		for _, file := range files {
+			if isRead[filepath.Clean(file)] {
+				continue
+			}
+			isRead[filepath.Clean(file)] = true
 			data, err := os.ReadFile(filepath.FromSlash(file))
 			if err != nil {
 				return nil, fmt.Errorf("read the manifests: %w", err)
@@ -176,7 +200,7 @@ func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []manifestche
 			inputs = append(inputs, manifestcheck.Input{Name: file, Data: data})
 		}
 	}
-	f.Unread = append(f.Unread, slices.DeleteFunc(unread, func(dir string) bool {
+	f.Links = append(f.Links, slices.DeleteFunc(links, func(dir string) bool {
 		return slices.ContainsFunc(paths, func(path string) bool {
 			return strings.TrimSuffix(filepath.ToSlash(filepath.Clean(path)), "/...") == dir
 		})

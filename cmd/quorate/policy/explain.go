@@ -129,7 +129,7 @@ func (o explainOptions) override(c *casefile.Case) (err error) {
 
 // findRule returns a rule and its API group. If the rule is beside the test case, it sets o.rules to that directory.
 func (o *explainOptions) findRule(ctx context.Context, id string) (_ *cel.Rule, group string, _ error) {
-	catalogue, err := loadListedRules(o.rules)
+	catalogue, err := loadListedRules(o.rules, id)
 	if err != nil {
 		return nil, "", err
 	}
@@ -143,12 +143,12 @@ func (o *explainOptions) findRule(ctx context.Context, id string) (_ *cel.Rule, 
 	unknown = fmt.Errorf("%w, or set --rules to the directory of your own", unknown)
 	if o.caseFile != "" {
 		dir := filepath.ToSlash(filepath.Dir(o.caseFile))
-		if beside, err := loadListedRules(dir); err == nil {
+		if beside, err := loadListedRules(dir, id); err == nil {
 			if rule, ok := beside.Rule(id); ok {
 				o.rules = dir
 				return rule, beside.Group, nil
 			}
-		} else if !errors.Is(err, cel.ErrNoRules) {
+		} else {
 			unknown = fmt.Errorf("%w (the rules in %s could not be read: %w)", unknown, dir, err)
 		}
 	}
@@ -286,7 +286,7 @@ func explainRequest(ctx context.Context, dir string, rule *cel.Rule, c *casefile
 
 func completeRules(dir *string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		catalogue, err := loadListedRules(*dir)
+		catalogue, err := loadListedRules(*dir, "")
 		if err != nil || len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}

@@ -120,7 +120,7 @@ func tellNotGenerated(w io.Writer, dir string, c *cel.Catalogue) {
 	}
 	tell(c.Rules, "Nothing is generated for the rules whose only layer is webhook: %s. "+
 		"Unless a rule is built into Quorate, add the layer vap or crd to enforce it, or write an AdmissionRule.\n")
-	own, _ := suite.ReadUserRules(suite.HostFS{}, dir) // They are not an input of this command.
+	own, _ := suite.ReadUserRules(suite.HostFS{}, dir, "") // They are not an input of this command.
 	tell(own, "Nothing is generated for AdmissionRules: %s. Apply them with kubectl.\n")
 }
 

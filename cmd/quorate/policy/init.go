@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/cel/yamlfile"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
 )
@@ -22,8 +23,9 @@ func newInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init [DIR]",
 		Short: "Write a sample AdmissionRule and its test cases",
-		Long: `Write a sample AdmissionRule and its test cases into DIR, which defaults to
-policies. The directory is created if necessary. Existing files are never replaced.
+		Long: `Write a sample AdmissionRule into DIR, which defaults to policies, and its test
+cases into DIR/tests, where kubectl apply -f DIR does not read them. The directories
+are created if necessary. Existing files are never replaced.
 
 Samples:
   recent-backup         no scale-in or upgrade without a verified backup from the last hour
@@ -55,17 +57,17 @@ func runInit(w io.Writer, dir, sample string) error {
 	if !slices.Contains(sampleNames(), sample) {
 		return cli.UsageError(fmt.Errorf("--sample %q: must be one of %s", sample, strings.Join(sampleNames(), ", ")))
 	}
-	files := []string{sample + ".yaml", sample + "_test.yaml"}
+	files := []string{sample + ".yaml", filepath.Join(yamlfile.CasesDir, sample+"_test.yaml")}
 	for _, name := range files {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
 			return fmt.Errorf("%s: %w; choose another directory or sample", filepath.Join(dir, name), fs.ErrExist)
 		}
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, yamlfile.CasesDir), 0o755); err != nil {
 		return fmt.Errorf("create the directory: %w", err)
 	}
 	for _, name := range files {
-		data, err := rules.Samples.ReadFile("samples/" + name)
+		data, err := rules.Samples.ReadFile("samples/" + filepath.Base(name))
 		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o644)); err != nil {
 			return fmt.Errorf("write the sample: %w", err)
 		}

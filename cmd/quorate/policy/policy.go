@@ -87,8 +87,8 @@ func LoadRules(dir string) (*cel.Catalogue, error) {
 }
 
 // loadListedRules is LoadRules, but the embedded rules include those for components, and a
-// folder's include its AdmissionRules.
-func loadListedRules(pattern string) (all *cel.Catalogue, _ error) {
+// folder's include its AdmissionRules. With an ID, it leaves out the other AdmissionRules, which take long to check.
+func loadListedRules(pattern, id string) (all *cel.Catalogue, _ error) {
 	if pattern == EmbeddedRules {
 		return builtin.Load()
 	}
@@ -97,7 +97,7 @@ func loadListedRules(pattern string) (all *cel.Catalogue, _ error) {
 		return nil, err
 	}
 	for _, dir := range dirs {
-		switch catalogue, err := loadWithUserRules(dir); {
+		switch catalogue, err := loadWithUserRules(dir, id); {
 		case errors.Is(err, cel.ErrNoRules):
 		case err != nil:
 			return nil, err
@@ -109,18 +109,21 @@ func loadListedRules(pattern string) (all *cel.Catalogue, _ error) {
 			all.Rules = append(all.Rules, catalogue.Rules...)
 		}
 	}
+	if all == nil && id != "" {
+		return &cel.Catalogue{}, nil
+	}
 	if all == nil {
 		return nil, fmt.Errorf("load rules from %s: %w", pattern, cel.ErrNoRules)
 	}
 	return all, nil
 }
 
-func loadWithUserRules(dir string) (*cel.Catalogue, error) {
+func loadWithUserRules(dir, id string) (*cel.Catalogue, error) {
 	catalogue, err := LoadRules(dir)
 	if err != nil && !errors.Is(err, cel.ErrNoRules) {
 		return nil, err
 	}
-	own, failure := suite.ReadUserRules(suite.HostFS{}, dir)
+	own, failure := suite.ReadUserRules(suite.HostFS{}, dir, id)
 	if failure != nil || len(own) == 0 {
 		return catalogue, cmp.Or(failure, err)
 	}

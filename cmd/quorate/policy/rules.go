@@ -22,7 +22,7 @@ func newRulesCommand() *cobra.Command {
 			if err := cli.CheckOutput(output, cli.ListFormats); err != nil {
 				return err
 			}
-			catalogue, err := loadListedRules(dir)
+			catalogue, err := loadListedRules(dir, "")
 			if err != nil {
 				return err
 			}

@@ -31,9 +31,10 @@ CRD, the webhook and the ValidatingAdmissionPolicy. No cluster is needed.
 
 PATH is a directory of rules, a test case file, a rule file, or DIR/... for every
 rule directory below DIR. The default is ./... . A rule directory contains each
-rule in RULE.yaml, its test cases in RULE_test.yaml, and policy.yaml, which sets
-the API group, the CRDs and the controller's user name. The directory can also
-contain AdmissionRules, CRDs and ValidatingAdmissionPolicies as plain manifests.
+rule in RULE.yaml, its test cases in RULE_test.yaml or tests/RULE_test.yaml, and
+policy.yaml, which sets the API group, the CRDs and the controller's user name. The
+directory can also contain AdmissionRules, CRDs and ValidatingAdmissionPolicies as
+plain manifests.
 
 --coverage lists every condition that was never true or never false in any test
 case. --mutate makes one small change to a rule at a time, and lists the changes

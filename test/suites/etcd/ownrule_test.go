@@ -31,7 +31,8 @@ func TestRuleNeedsRecentBackup(t *testing.T) {
 	rule.Name = "recent-backup"
 	t.Cleanup(func() { must(t, client.IgnoreNotFound(admin.Delete(context.WithoutCancel(t.Context()), rule))) })
 
-	const refusal = "This Etcd has no verified backup from the last hour. Run quorate backup now, then try again. (recent-backup)"
+	const refusal = "This Etcd has no verified backup from the last hour. " +
+		"Create an EtcdBackup, or run quorate backup now if it has one. (recent-backup)"
 	cases := "rule: recent-backup\ndefaults: {old: {metadata: {namespace: " + p.ns + "}, spec: {replicas: 3}}, patch: {spec: {replicas: 2}}, message: '" + refusal + "'}\ncases:\n"
 	// await repeats a scale-in as a dry run until the rule refuses or admits it.
 	await := func(refused bool) {
