@@ -35,6 +35,7 @@ func groups() []group {
 		{"own-rules", ownRuleRows("own-rules")},
 		{"exceptions", ownRuleRows("exceptions")},
 		{"foreign", foreignRows},
+		programGroup("policy", "policy"),
 		programGroup("deletion", "deletion"),
 		{"rejoin", rejoinRows},
 		{"idle", idleRows},
