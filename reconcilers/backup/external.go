@@ -12,6 +12,8 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -35,8 +37,11 @@ type externalSubject struct {
 	object     *v1alpha1.ExternalEtcdBackup
 	tracker    *atomic.Pointer[external.Tracker]
 
+	// endpoints and secret are the backup's own, or those of its ExternalEtcd.
+	endpoints   []v1alpha1.URL
+	secret      string
 	credentials external.Credentials
-	// unusable is why the credentials cannot be used.
+	// unusable is why there are no endpoints, or why the credentials cannot be used.
 	unusable error
 }
 
@@ -55,13 +60,16 @@ func (c *externalSubject) open(ctx context.Context) (s store.Store, keys backup.
 		}
 	}
 	c.Source = tracker.Source()
+	if err := c.readEndpoints(ctx); err != nil || c.unusable != nil {
+		return s, keys, err
+	}
 	if err := c.readCredentials(ctx); err != nil || c.unusable != nil {
 		return s, keys, err
 	}
-	c.Source = tracker.Survey(ctx, urlsOf(c.object.Spec.Endpoints), c.credentials)
+	c.Source = tracker.Survey(ctx, urlsOf(c.endpoints), c.credentials)
 	c.tracker.Store(tracker)
 	r.backups.wake(trackerController, client.ObjectKeyFromObject(c.object), external.TrackEvery)
-	c.object.Status.MemberURLs, c.object.Status.ObservedEndpoints = c.MemberURLs(), slices.Clone(c.object.Spec.Endpoints)
+	c.object.Status.MemberURLs, c.object.Status.ObservedEndpoints = c.MemberURLs(), slices.Clone(c.endpoints)
 	return s, keys, nil
 }
 
@@ -85,24 +93,37 @@ func (c *externalSubject) newTracker(ctx context.Context, repository backup.Repo
 
 // readCredentials returns only the API server's errors. The snapshots are listed even if the credentials are unusable.
 func (c *externalSubject) readCredentials(ctx context.Context) error {
+	reject := func(cause error) {
+		text := "Cannot use spec.credentialsRef"
+		if c.secret != c.object.Spec.CredentialsRef.Name {
+			text += " of ExternalEtcd " + c.object.Spec.ExternalEtcdRef.Name
+		}
+		c.unusable = engine.Problem{Reason: v1alpha1.ReasonCredentialsUnusable, Stalls: true}.Because(text, cause)
+	}
 	var data map[string][]byte
-	if name := c.object.Spec.CredentialsRef.Name; name != "" {
-		secret, err := cycle.Get[corev1.Secret](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: name})
+	if c.secret != "" {
+		secret, err := cycle.Get[corev1.Secret](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.secret})
 		if secret == nil {
-			c.unusable = fmt.Errorf("there is no Secret %s; create it", name)
+			reject(fmt.Errorf("there is no Secret %s; create it", c.secret))
 			return err
 		}
 		data = map[string][]byte{} // An empty Secret has no map.
 		maps.Copy(data, secret.Data)
 	}
-	c.credentials, c.unusable = external.ParseCredentials(data, urlsOf(c.object.Spec.Endpoints))
+	var invalid error
+	if c.credentials, invalid = external.ParseCredentials(data, urlsOf(c.endpoints)); invalid != nil {
+		reject(invalid)
+	}
+	if c.hasReference() {
+		c.credentials = c.credentials.WithDerivedEndpoints()
+	}
 	return nil
 }
 
 // CheckAvailable implements engine.Source.
 func (c *externalSubject) CheckAvailable(ctx context.Context) error {
 	if c.unusable != nil {
-		return engine.Problem{Reason: v1alpha1.ReasonCredentialsUnusable, Stalls: true}.Because("Cannot use spec.credentialsRef", c.unusable)
+		return c.unusable
 	}
 	return c.Source.CheckAvailable(ctx)
 }
@@ -123,9 +144,13 @@ func (c *externalSubject) report(f frame, catalog *backup.Catalog) {
 		return
 	}
 	set := func(kind string, p v1alpha1.Problem) { health.SetWarning(f, kind, kind, p) }
-	set(v1alpha1.ConditionCertificateExpiring, c.credentials.ExpiryProblem(c.object.Spec.CredentialsRef.Name, c.reconciler.Clock.Now()))
-	set(v1alpha1.ConditionEndpointsOutdated, c.OutdatedProblem())
-	set(v1alpha1.ConditionMemberUnreachable, c.UnreachableProblem())
+	set(v1alpha1.ConditionCertificateExpiring, c.credentials.ExpiryProblem(c.secret, c.reconciler.Clock.Now()))
+	if c.hasReference() { // The ExternalEtcd keeps its endpoints current, and reports its members.
+		f.RemoveConditions(v1alpha1.ConditionEndpointsOutdated, v1alpha1.ConditionMemberUnreachable)
+	} else {
+		set(v1alpha1.ConditionEndpointsOutdated, c.OutdatedProblem())
+		set(v1alpha1.ConditionMemberUnreachable, c.UnreachableProblem())
+	}
 	set(v1alpha1.ConditionClusterReplaced, c.replacedProblem(catalog))
 }
 
@@ -165,6 +190,10 @@ func (r *Reconciler) setupExternal(m ctrl.Manager, edited builder.Predicates) er
 	}
 	b = ctrl.NewControllerManagedBy(m).Named(externalKind).For(&v1alpha1.ExternalEtcdBackup{}, edited).
 		WatchesRawSource(r.backups.source(externalKind))
+	if r.ServesExternalEtcds {
+		b = b.Watches(&v1alpha1.ExternalEtcd{}, handler.EnqueueRequestsFromMapFunc(r.backupsOfExternalEtcd),
+			builder.WithPredicates(predicate.Funcs{UpdateFunc: hasChangedAccess}))
+	}
 	return workers.Complete(b, reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 		return r.reconcile(ctx, request, &v1alpha1.ExternalEtcdBackup{})
 	}), "ExternalEtcdBackups")

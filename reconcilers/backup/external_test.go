@@ -3,13 +3,16 @@ package backup
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -91,5 +94,80 @@ func TestNothingIsPrunedUnderTheCorruptAlarm(t *testing.T) {
 	status := s.expectListed(s.keepOf("current", time.Hour, 1), s.keepOf("current", 2*time.Hour, 1))
 	if ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); ready.Reason != v1alpha1.ReasonClusterUnavailable {
 		t.Errorf("Ready is %+v", ready)
+	}
+}
+
+// referTo makes the backup refer to the ExternalEtcd milvus, which is created unless e is nil.
+func (s externalShelf) referTo(e *v1alpha1.ExternalEtcd) {
+	b := &v1alpha1.ExternalEtcdBackup{}
+	must(s.t, s.api.Get(s.t.Context(), nightly, b))
+	b.Spec.Endpoints, b.Spec.ExternalEtcdRef.Name = nil, "milvus"
+	must(s.t, s.api.Update(s.t.Context(), b))
+	if s.r.ServesExternalEtcds = true; e != nil {
+		e.Namespace, e.Name = "default", "milvus"
+		must(s.t, s.api.Create(s.t.Context(), e))
+	}
+}
+
+func TestMembersOfAnExternalEtcdComeAndGo(t *testing.T) {
+	s, e := newExternalShelf(t), &v1alpha1.ExternalEtcd{}
+	s.referTo(e)
+	s.r.readProgress = func(_ context.Context, o etcd.Options) (etcd.Progress, error) {
+		if o.Endpoints[0] == "http://down:2379" {
+			return etcd.Progress{}, etcd.ErrUnreached
+		}
+		return *s.cluster, nil
+	}
+	newest := s.keepOf("current", time.Hour, 1)
+	for _, hosts := range []string{"a", "a b down", "c", "a b c d e f g h i j k"} {
+		was := e.DeepCopy()
+		e.Status.Endpoints = nil
+		for host := range strings.FieldsSeq(hosts) {
+			e.Status.Endpoints = append(e.Status.Endpoints, v1alpha1.URL("http://"+host+":2379"))
+		}
+		must(t, s.api.Update(t.Context(), e))
+		if !hasChangedAccess(event.UpdateEvent{ObjectOld: was, ObjectNew: e}) || len(s.r.backupsOfExternalEtcd(t.Context(), e)) != 1 {
+			t.Errorf("%s: the backup is not woken", hosts)
+		}
+		status := s.expectListed(newest)
+		want := e.Status.Endpoints[:min(10, len(e.Status.Endpoints))]
+		if len(status.EarlierEtcds)+len(status.Problems) > 0 || !slices.Equal(status.ObservedEndpoints, want) {
+			t.Errorf("%s: the status is %+v", hosts, status)
+		}
+	}
+}
+
+func TestUnusableExternalEtcd(t *testing.T) {
+	withEndpoint := func(secret string) *v1alpha1.ExternalEtcd {
+		e := &v1alpha1.ExternalEtcd{Status: v1alpha1.ExternalEtcdStatus{Endpoints: []v1alpha1.URL{"http://a:2379"}}}
+		e.Spec.CredentialsRef.Name = secret
+		return e
+	}
+	for want, c := range map[string]struct {
+		etcd   *v1alpha1.ExternalEtcd
+		change func(externalShelf)
+	}{
+		"ExternalEtcd milvus does not exist":            {},
+		"ExternalEtcd milvus has not found any members": {etcd: &v1alpha1.ExternalEtcd{}},
+		"does not serve ExternalEtcds":                  {change: func(s externalShelf) { s.r.ServesExternalEtcds = false }},
+
+		"spec.credentialsRef of ExternalEtcd milvus: there is no Secret root": {etcd: withEndpoint("root")},
+		"spec.credentialsRef: there is no Secret own": {withEndpoint("root"), func(s externalShelf) {
+			patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"credentialsRef":{"name":"own"}}}`))
+			b := &v1alpha1.ExternalEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly"}}
+			must(t, s.api.Patch(t.Context(), b, patch))
+		}},
+		"Check the conditions of the ExternalEtcd": {withEndpoint(""), func(s externalShelf) {
+			s.r.readProgress = func(context.Context, etcd.Options) (etcd.Progress, error) { return etcd.Progress{}, etcd.ErrUnreached }
+		}},
+	} {
+		s := newExternalShelf(t)
+		if s.referTo(c.etcd); c.change != nil {
+			c.change(s)
+		}
+		ready := meta.FindStatusCondition(s.expectListed(s.keepOf("current", time.Hour, 1)).Conditions, v1alpha1.ConditionReady)
+		if ready.Status != metav1.ConditionFalse || !strings.Contains(ready.Message, want) {
+			t.Errorf("Ready is %+v, want %q", ready, want)
+		}
 	}
 }

@@ -50,6 +50,8 @@ type Reconciler struct {
 	Etcds Etcds
 	// ExternalStores opens the store of an ExternalEtcdBackup. If it is nil, those are left alone.
 	ExternalStores func(context.Context, *v1alpha1.ExternalEtcdBackup) (store.Store, error)
+	// ServesExternalEtcds is set if ExternalEtcds can be read, and their controller runs.
+	ServesExternalEtcds bool
 	// WithoutTalos leaves TalosEtcdBackups alone.
 	WithoutTalos bool
 	// Scratch is a folder with room for a snapshot in plain for each cluster, which is

@@ -20,3 +20,7 @@ cases:
   operation: CREATE
   new: {spec: {endpoints: ['http://192.0.2.10:23800', 'http://[2001:db8::2380]:2379']}}
   warnings: []
+- name: with an ExternalEtcd
+  operation: CREATE
+  new: {spec: {externalEtcdRef: {name: milvus}}}
+  warnings: []

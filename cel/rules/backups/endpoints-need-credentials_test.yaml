@@ -27,3 +27,7 @@ cases:
 - name: TLS is turned on
   old: {spec: {endpoints: ['http://192.0.2.10:2379']}}
   patch: {spec: {endpoints: ['https://192.0.2.10:2379']}}
+- name: with an ExternalEtcd
+  operation: CREATE
+  new: {spec: {externalEtcdRef: {name: milvus}}}
+  warnings: []

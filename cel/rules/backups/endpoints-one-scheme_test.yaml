@@ -17,3 +17,6 @@ cases:
 - name: the first without TLS
   new: {spec: {endpoints: ['http://192.0.2.10:2379', 'https://192.0.2.11:2379']}}
   expect: deny
+- name: with an ExternalEtcd
+  new: {spec: {externalEtcdRef: {name: milvus}}}
+  expect: allow

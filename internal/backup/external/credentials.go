@@ -32,6 +32,14 @@ type Credentials struct {
 	files       *certificateFiles
 	login       *login.Credentials
 	isFromFlags bool
+	// hasDerivedEndpoints is set if an ExternalEtcd supplies the endpoints, so that no message may ask to change them.
+	hasDerivedEndpoints bool
+}
+
+// WithDerivedEndpoints returns the credentials for a backup whose endpoints an ExternalEtcd supplies.
+func (c Credentials) WithDerivedEndpoints() Credentials {
+	c.hasDerivedEndpoints = true
+	return c
 }
 
 type certificates struct {
@@ -106,7 +114,7 @@ func ParseCredentials(secret map[string][]byte, endpoints []string) (c Credentia
 	hasCertificates := len(ca)+len(certificate)+len(key) > 0
 	switch {
 	case hasCertificates && !hasTLS:
-		return c, errors.New("the Secret has certificates, but spec.endpoints do not begin with https://")
+		return c, errors.New("the Secret has certificates, but the endpoints do not begin with https://")
 	case user != "" || password != "":
 		if err := login.CheckPassword(password); err != nil {
 			return c, fmt.Errorf("the key password is invalid: %w", err)

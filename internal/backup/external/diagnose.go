@@ -131,3 +131,7 @@ func remedyFor(failure error, names settingNames) string {
 	return "Check that etcd has a quorum, that " + names.client + " can reach " + names.endpoints +
 		", and that the scheme and the port are right." + names.retrying
 }
+
+func isAboutCertificates(failure error) bool {
+	return errors.Is(failure, errUntrustedServer) || errors.Is(failure, errMissingCertificate) || errors.Is(failure, errRejectedCertificate)
+}

@@ -55,6 +55,9 @@ func (c Source) CheckAvailable(context.Context) error {
 		return c.cluster.credentials.AccessDenied()
 	case failure != nil:
 		remedy := remedyFor(failure, c.cluster.credentials.names())
+		if c.cluster.credentials.hasDerivedEndpoints && !isAboutCertificates(failure) {
+			remedy = "Check the conditions of the ExternalEtcd, and that the manager can resolve and reach its status.endpoints. " + engine.Retrying
+		}
 		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable}.Because("No member can be used", failure, remedy)
 	case c.cluster.isCorrupt:
 		return engine.Problem{Reason: v1alpha1.ReasonClusterUnavailable, Stalls: true}.With(v1alpha1.Problem{

@@ -173,11 +173,11 @@ func (c *controllers) once(ctx context.Context) error {
 	setups := []func(term) error{c.snapshots}
 	if !c.options.DisableEtcd {
 		setups = slices.Insert(setups, 0, c.etcds)
-		isServed, err := c.readsKinds(ctx, t.live, "external clusters are not protected because ExternalEtcds", &v1alpha1.ExternalEtcdList{})
-		if err != nil {
+		const without = "external clusters are not protected because ExternalEtcds"
+		if t.servesExternalEtcds, err = c.readsKinds(ctx, t.live, without, &v1alpha1.ExternalEtcdList{}); err != nil {
 			return err
 		}
-		if isServed {
+		if t.servesExternalEtcds {
 			setups = append(setups, c.externalEtcds)
 		}
 	}
@@ -282,6 +282,8 @@ type term struct {
 	recovery bool
 	// external is set if ExternalEtcdBackups can be read.
 	external bool
+	// servesExternalEtcds is set if the controller for ExternalEtcds runs.
+	servesExternalEtcds bool
 }
 
 func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
@@ -331,6 +333,7 @@ func (c *controllers) snapshots(m term) error {
 		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("backup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: c.restores.lends.Stores(m.live),
 		Inspector: &snapshot.Worker{}, Version: c.options.Version, Metrics: c.backupMetrics, WithoutTalos: c.options.DisableTalos,
+		ServesExternalEtcds: m.servesExternalEtcds,
 	}
 	if m.recovery && !c.options.DisableEtcd {
 		c.backups.Etcds = c.members
