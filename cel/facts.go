@@ -98,13 +98,20 @@ type family struct {
 var (
 	etcdFamily  = family{v1alpha1.ResourceEtcds, v1alpha1.ResourceEtcdBackups, v1alpha1.ResourceEtcdOperations, "EtcdOperation", "etcdRef"}
 	talosFamily = family{v1alpha1.ResourceTalosClusters, v1alpha1.ResourceTalosEtcdBackups, v1alpha1.ResourceTalosOperations, "TalosOperation", "clusterRef"}
-	// An ExternalEtcdBackup stands for its cluster, which has no other objects.
-	externalFamily = family{clusters: v1alpha1.ResourceExternalEtcdBackups, backups: v1alpha1.ResourceExternalEtcdBackups}
+
+	externalFamily = family{
+		clusters: v1alpha1.ResourceExternalEtcds, backups: v1alpha1.ResourceExternalEtcdBackups, reference: "externalEtcdRef",
+	}
+	// An ExternalEtcdBackup with endpoints stands for its cluster, which has no other objects.
+	endpointsFamily = family{clusters: v1alpha1.ResourceExternalEtcdBackups, backups: v1alpha1.ResourceExternalEtcdBackups}
 )
 
-var errNoMembers = errors.New("an ExternalEtcdBackup does not report the health of the members")
+var errNoMembers = errors.New("an ExternalEtcdBackup without spec.externalEtcdRef does not report the health of the members")
 
-// subject is the Etcd, the TalosCluster or the ExternalEtcdBackup that a request is about.
+// maxMembersAge is how long the members in an ExternalEtcd's status are believed, as in rules/components/members.yaml.
+const maxMembersAge = time.Minute
+
+// subject is the Etcd, the TalosCluster, the ExternalEtcd or the ExternalEtcdBackup that a request is about.
 type subject struct {
 	family
 	request *Request
@@ -114,7 +121,10 @@ type subject struct {
 }
 
 func subjectOf(r *Request) (subject, error) {
-	s := subject{request: r}
+	s, object := subject{request: r}, r.OldObject
+	if object == nil {
+		object = r.Object
+	}
 	switch r.Resource {
 	case etcdFamily.clusters, etcdFamily.backups, etcdFamily.operations:
 		s.family = etcdFamily
@@ -122,16 +132,20 @@ func subjectOf(r *Request) (subject, error) {
 		s.family = talosFamily
 	case externalFamily.clusters:
 		s.family = externalFamily
+	case externalFamily.backups:
+		s.family = externalFamily
+		if fieldAt(object, "spec", s.reference) == nil {
+			s.family = endpointsFamily
+		}
 	default:
 		if r.EtcdName == "" {
 			return s, fmt.Errorf("%s belong to no etcd cluster", r.Resource)
 		}
 		s.family, s.name = etcdFamily, r.EtcdName
+		if r.IsExternal {
+			s.family = externalFamily
+		}
 		return s, nil
-	}
-	object := r.OldObject
-	if object == nil {
-		object = r.Object
 	}
 	if r.Resource == s.clusters {
 		s.name, s.object = textAt(object, "metadata", "name"), object
@@ -163,21 +177,27 @@ func (s subject) referring(resource string) ([]any, error) {
 }
 
 func (s subject) countVoters(f *Facts) error {
-	if s.family == externalFamily {
+	if s.family == endpointsFamily {
 		return errNoMembers
 	}
 	cluster, err := s.clusterObject()
 	members, _ := fieldAt(cluster, "status", "members").([]any)
+	isConfirmed := s.family != externalFamily || hasConfirmedMembers(cluster, s.request.Now)
 	for _, m := range members {
 		if textAt(m, "role") != "voter" {
 			continue
 		}
 		f.Voters++
-		if fieldAt(m, "healthy") == true {
+		if isConfirmed && fieldAt(m, "healthy") == true {
 			f.HealthyVoters++
 		}
 	}
 	return err
+}
+
+func hasConfirmedMembers(externalEtcd any, now time.Time) bool {
+	checked, err := time.Parse(time.RFC3339, textAt(externalEtcd, "status", "membersCheckedAt"))
+	return err == nil && now.Sub(checked).Abs() < maxMembersAge
 }
 
 func (s subject) findOperations(f *Facts) error {

@@ -187,6 +187,37 @@ func TestFactsOfAnExternalCluster(t *testing.T) {
 	}
 }
 
+func TestFactsOfAnExternalEtcd(t *testing.T) {
+	const etcd = `{metadata: {name: orders}, status: {%s
+  members: [{role: voter, healthy: true}, {role: voter, healthy: true}, {role: voter}]}}`
+	const backups = `
+externaletcdbackups:
+- {spec: {externalEtcdRef: {name: billing}}, status: {snapshots: [{time: "2030-01-01T11:59:00Z", verified: "2030-01-01T11:59:10Z"}]}}
+- {metadata: {name: orders}, status: {snapshots: [{time: "2030-01-01T11:58:00Z", verified: "2030-01-01T11:58:10Z"}]}}
+- {spec: {externalEtcdRef: {name: orders}}, status: {snapshots: [{time: "2030-01-01T11:00:00Z", verified: "2030-01-01T11:01:00Z"}]}}
+externaletcds: `
+	for checked, quorum := range map[string]string{
+		`membersCheckedAt: "2030-01-01T11:59:01Z",`: "true 3 2",
+		`membersCheckedAt: "2030-01-01T11:59:00Z",`: "false 3 0",
+		`membersCheckedAt: "2030-01-01T12:01:00Z",`: "false 3 0",
+		"": "false 3 0",
+	} {
+		source := fmt.Sprintf(etcd, checked)
+		objects := map[string]string{"externaletcds": source, "externaletcdbackups": "spec: {externalEtcdRef: {name: orders}}"}
+		for resource, object := range objects {
+			rule := cel.CompileUserRule(ruletest.AdmissionRule(t, "r", "resource: "+resource+`
+messageExpression: "'%s %d %d %s %s'.format([facts.hasQuorum, facts.voters, facts.healthyVoters, facts.operations, facts.lastVerifiedBackup])"`))
+			f, _ := rule.Violation(t.Context(), &cel.Request{
+				Operation: cel.Update, Resource: resource, Object: ruletest.Object(t, object), OldObject: ruletest.Object(t, object),
+				Now: time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC), Cluster: &fakeCluster{objects: ruletest.Object(t, backups+source)},
+			})
+			if want := quorum + " [] 2030-01-01T11:00:00Z (r)"; f.Message != want {
+				t.Errorf("%s with %q: got %q, want %q", resource, checked, f.Message, want)
+			}
+		}
+	}
+}
+
 func TestNowHasNoZoneOfItsOwn(t *testing.T) {
 	request := scaleIn(t, &fakeCluster{})
 	request.Now = request.Now.In(time.FixedZone("laptop", 3600))
