@@ -53,6 +53,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 			v1alpha1.GroupVersion.WithKind("TalosCluster"), v1alpha1.GroupVersion.WithKind("TalosMachine"),
 			v1alpha1.GroupVersion.WithKind("TalosEtcdBackup"), v1alpha1.GroupVersion.WithKind("TalosOperation"), v1alpha1.GroupVersion.WithKind("Etcd"),
 			v1alpha1.GroupVersion.WithKind("EtcdBackup"), v1alpha1.GroupVersion.WithKind("EtcdOperation"), v1alpha1.GroupVersion.WithKind("ExternalEtcdBackup"),
+			v1alpha1.GroupVersion.WithKind("ExternalEtcd"),
 		},
 	} {
 		for _, kind := range kinds {
@@ -67,7 +68,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 }
 
 // IsKindUnavailable reports whether a kind is not installed or the user may not read it. An older installation
-// or role does not include EtcdBackups, EtcdOperations and ExternalEtcdBackups.
+// or role does not include EtcdBackups, EtcdOperations, ExternalEtcds and ExternalEtcdBackups.
 func IsKindUnavailable(err error) bool {
 	return apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || meta.IsNoMatchError(err)
 }

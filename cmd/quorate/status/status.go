@@ -25,9 +25,10 @@ import (
 	"github.com/quorate/quorate/internal/operate/report/terminal"
 )
 
-const help = `Show the state of an Etcd, a TalosCluster or the cluster of an ExternalEtcdBackup on one
-screen: its members, its space, how much a restore would lose, what is running, and each
-problem with its command. Without a name, show one line for each cluster, problems first.
+const help = `Show the state of an Etcd, a TalosCluster, an ExternalEtcd or the cluster of an
+ExternalEtcdBackup on one screen: its members, its space, how much a restore would lose,
+what is running, and each problem with its command. Without a name, show one line for each
+cluster, problems first.
 The annotations that skip a check and the exceptions of AdmissionRules are listed too, each
 with the command that removes it.
 
@@ -64,7 +65,7 @@ func NewCommand() *cobra.Command {
 		RunE: o.run,
 	}
 	cmd.ValidArgsFunction = cli.CompleteClusters(o.flags,
-		&v1alpha1.EtcdList{}, &v1alpha1.TalosClusterList{}, &v1alpha1.ExternalEtcdBackupList{})
+		&v1alpha1.EtcdList{}, &v1alpha1.TalosClusterList{}, &v1alpha1.ExternalEtcdList{}, &v1alpha1.ExternalEtcdBackupList{})
 	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "List across all namespaces.")
 	cmd.Flags().StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "Namespace that Quorate is installed in.")
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
@@ -117,7 +118,7 @@ func (o *options) run(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-const anyKind = "Etcd, TalosCluster or ExternalEtcdBackup"
+const anyKind = "Etcd, TalosCluster, ExternalEtcd or ExternalEtcdBackup"
 
 func (o *options) parseName(args []string) error {
 	if len(args) == 0 {
@@ -126,7 +127,7 @@ func (o *options) parseName(args []string) error {
 	o.name = args[0]
 	if prefix, name, found := strings.Cut(o.name, "/"); found {
 		prefix = strings.TrimSuffix(prefix, "."+v1alpha1.GroupVersion.Group) // kubectl get -o name prints the group.
-		for _, kind := range []string{"Etcd", "TalosCluster", "ExternalEtcdBackup"} {
+		for _, kind := range []string{"Etcd", "TalosCluster", "ExternalEtcd", "ExternalEtcdBackup"} {
 			if strings.EqualFold(strings.TrimSuffix(prefix, "s"), kind) {
 				o.kind, o.name = kind, name
 			}

@@ -155,7 +155,7 @@ func TestInstallationWithOnlyExternalBackups(t *testing.T) {
 	*b.BackupStatus(), b.Spec.Schedule = dailyBackup().Status, "@daily"
 	a := serving(b)
 	for code, note := range map[int]string{
-		http.StatusNotFound: "!may not", http.StatusForbidden: "may not list these kinds: Etcd, TalosCluster.",
+		http.StatusNotFound: "!may not", http.StatusForbidden: "may not list these kinds: Etcd, TalosCluster, ExternalEtcd.",
 	} {
 		a.refusals = map[string]int{"*": code, "externaletcdbackups": http.StatusOK, lease.Election: http.StatusOK}
 		expect(t, a.run(t, 0, "plane"), "plane: Backed up", "the last 10 min", "No problems.", "!may not")
@@ -167,7 +167,7 @@ func TestInstallationWithOnlyExternalBackups(t *testing.T) {
 }
 
 func TestRequestsGrowOnlyWithThePages(t *testing.T) {
-	for count, want := range map[int]int32{3: 10, 1000: 11} {
+	for count, want := range map[int]int32{3: 11, 1000: 12} {
 		down, paused := healthyEtcd("zulu"), healthyEtcd("yankee")
 		set(&down.Status.Conditions, "Quorate", "False", v1alpha1.ReasonNoQuorum, "No quorum.")
 		set(&paused.Status.Conditions, "Paused", "True", v1alpha1.ReasonPaused, "Paused.")

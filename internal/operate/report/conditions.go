@@ -35,6 +35,7 @@ var titles = map[string]string{
 	v1alpha1.ConditionClusterReplaced:     "was restored or replaced",
 	v1alpha1.ConditionEndpointsOutdated:   "has outdated endpoints",
 	v1alpha1.ConditionMemberUnreachable:   "cannot reach a member",
+	v1alpha1.ConditionMembersUnmatched:    "has members without a pod",
 	v1alpha1.ConditionConcurrentHistory:   "shares its prefix with another cluster",
 
 	v1alpha1.ConditionPaused:            "is paused",

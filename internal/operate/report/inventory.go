@@ -23,7 +23,7 @@ const pageSize = 500
 
 // Inventory holds the objects of one namespace or of all namespaces. A caller reads only the lists that it needs.
 type Inventory struct {
-	// Name, if set, restricts Etcds, Clusters and External to the objects with that name.
+	// Name, if set, restricts the clusters to those with that name.
 	Name string
 	// Installation is the manager's namespace.
 	Installation string
@@ -37,13 +37,14 @@ type Inventory struct {
 	Backups    v1alpha1.TalosEtcdBackupList
 	Operations v1alpha1.TalosOperationList
 
-	External v1alpha1.ExternalEtcdBackupList
+	ExternalEtcds v1alpha1.ExternalEtcdList
+	External      v1alpha1.ExternalEtcdBackupList
 	// denied has the API server's error for each list that the user may not read.
 	denied map[client.ObjectList]error
 }
 
 func (in *Inventory) clusterLists() []client.ObjectList {
-	return []client.ObjectList{&in.Etcds, &in.Clusters, &in.External}
+	return []client.ObjectList{&in.Etcds, &in.Clusters, &in.ExternalEtcds, &in.External}
 }
 
 // ReadAll fills every list. It returns a Forbidden error if the user may not list any kind of cluster.
@@ -62,18 +63,20 @@ func (in *Inventory) ReadAll(ctx context.Context, kube client.Reader, namespace 
 func (in *Inventory) Read(ctx context.Context, kube client.Reader, namespace string, lists ...client.ObjectList) error {
 	errs := parallel.Map(lists, func(list client.ObjectList) error {
 		options := client.ListOptions{Namespace: namespace, Limit: pageSize}
-		if in.Name != "" && slices.Contains(in.clusterLists(), list) {
+		// The backup of an ExternalEtcd can have any name.
+		if in.Name != "" && list != &in.External && slices.Contains(in.clusterLists(), list) {
 			options.FieldSelector = fields.OneTermEqualSelector("metadata.name", in.Name)
 		}
 		return readPages(ctx, kube, list, options)
 	})
 	in.denied = map[client.ObjectList]error{}
 	external := slices.Index(lists, client.ObjectList(&in.External))
+	newerKinds := []client.ObjectList{&in.EtcdBackups, &in.EtcdOperations, &in.ExternalEtcds, &in.External}
 	for i, err := range errs {
 		switch {
 		case apierrors.IsForbidden(err):
 			in.denied[lists[i]] = err
-		case apierrors.IsNotFound(err) && (lists[i] == &in.EtcdBackups || lists[i] == &in.EtcdOperations || lists[i] == &in.External):
+		case apierrors.IsNotFound(err) && slices.Contains(newerKinds, lists[i]):
 		// An older installation lacks these kinds.
 		case apierrors.IsNotFound(err) && external >= 0 && errs[external] == nil:
 		// An installation may have no other kind than ExternalEtcdBackup.
@@ -141,9 +144,7 @@ func (in *Inventory) Summaries() (all []*Summary) {
 	for _, f := range in.ByCluster() {
 		all = append(all, SummarizeTalos(f))
 	}
-	for i := range in.External.Items {
-		all = append(all, SummarizeExternal(&in.External.Items[i], in.Installation))
-	}
+	all = append(all, in.externalSummaries()...)
 	slices.SortFunc(all, func(a, b *Summary) int {
 		return cmp.Or(compareUrgency(a, b), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind))
 	})

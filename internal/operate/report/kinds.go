@@ -229,7 +229,7 @@ func MachineState(m *v1alpha1.TalosMachine) State {
 // SummarizeExternal takes the state from the backup, because Quorate does not report the quorum of an external cluster.
 func SummarizeExternal(b *v1alpha1.ExternalEtcdBackup, installation string) *Summary {
 	c := summarize(b, nil, nil)
-	c.IsExternal = true
+	c.IsExternal, c.ExternalEtcd = true, b.Spec.ExternalEtcdRef.Name
 	c.addBackups([]v1alpha1.Backup{b}, false)
 	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
 	switch {

@@ -123,8 +123,9 @@ func (c *Summary) outageSteps(known []v1alpha1.ProblemStep) []v1alpha1.ProblemSt
 	when, command := "Only if the nodes are permanently lost, restore without them, which loses all writes that have not reached the "+
 		"object store. Exclude each lost node with --without", c.OfflineCommand
 	e, isEtcd := c.object.(*v1alpha1.Etcd)
+	_, isExternalEtcd := c.object.(*v1alpha1.ExternalEtcd)
 	switch {
-	case c.isRestoring, isEtcd && (len(known) > 0 || !c.HasLostQuorum()):
+	case c.isRestoring, isExternalEtcd, isEtcd && (len(known) > 0 || !c.HasLostQuorum()):
 		return nil
 	case isEtcd:
 		steps = conditions.Do(back + ". Check their pods and nodes")

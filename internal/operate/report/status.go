@@ -28,6 +28,8 @@ type Cluster struct {
 	// Label is the label of the state. Unless IsCurrent is set, the label says that it is unconfirmed or out of date.
 	Label     string `json:"state"`
 	IsCurrent bool   `json:"current"`
+	// Protection says what admission does for an ExternalEtcd. It is empty unless the cluster is known to be protected.
+	Protection string `json:"protection,omitempty"`
 	// MemberStates has no member's health or leadership once those are known to be out of date.
 	MemberStates []MemberState `json:"members,omitempty"`
 	Space        Space         `json:"space,omitzero"`
@@ -46,6 +48,7 @@ type MemberState struct {
 	IsLeader     bool                `json:"leader,omitempty"`
 	Version      v1alpha1.Release    `json:"version,omitempty"`
 	DatabaseSize int64               `json:"databaseSize,omitempty"`
+	Pod          string              `json:"pod,omitempty"`
 }
 
 // Space has the sizes of the largest database, in bytes. An unknown size is 0.
@@ -80,14 +83,14 @@ func clusterOf(s *Summary, manager Manager) Cluster {
 	case manager.State != ManagerRunning || s.isOutdated:
 		c.Label += " (unconfirmed)"
 	default:
-		c.IsCurrent = true
+		c.IsCurrent, c.Protection = true, s.protection
 	}
 	for _, m := range s.Members {
 		if manager.State == ManagerAbsent {
 			m.State = unknownState
 		}
 		isLeader := m.Leader && c.MayFail != nil
-		c.MemberStates = append(c.MemberStates, MemberState{m.Name, m.ID, m.State.Label, m.Role, isLeader, m.Version, m.DatabaseSize})
+		c.MemberStates = append(c.MemberStates, MemberState{m.Name, m.ID, m.State.Label, m.Role, isLeader, m.Version, m.DatabaseSize, m.Pod})
 	}
 	if manager.State == ManagerAbsent {
 		return c

@@ -43,6 +43,8 @@ type Summary struct {
 	Learners int         `json:"-"`
 	// IsExternal is set for the cluster of an ExternalEtcdBackup, whose quorum is always unknown.
 	IsExternal bool `json:"-"`
+	// ExternalEtcd is the name in the spec.externalEtcdRef of such a backup.
+	ExternalEtcd string `json:"-"`
 
 	Members []Member `json:"-"`
 	Backups []Backup `json:"-"`
@@ -57,6 +59,8 @@ type Summary struct {
 	// reported has every description of a problem or of work in progress. listProblems turns it into Problems and work.
 	reported []Problem
 	work     []v1alpha1.Problem
+	// protection says what admission does for an ExternalEtcd. It is empty unless the cluster is protected.
+	protection string
 	// deniedKinds are the kinds of the cluster's objects that the user may not list.
 	deniedKinds []string
 	// isOutdated is set if the manager has not checked the cluster with its current spec, or has failed to.
@@ -140,12 +144,14 @@ func isOutdated(o client.Object, c *metav1.Condition) bool {
 type Member struct {
 	v1alpha1.EtcdMember
 	State State
+	// Pod is set only for a member of an ExternalEtcd.
+	Pod string
 }
 
 // addMembers lists the worst members first. It needs the cluster's final state.
 func (c *Summary) addMembers(members []v1alpha1.EtcdMember) {
 	for _, m := range members {
-		c.Members = append(c.Members, Member{m, memberState(c, m)})
+		c.Members = append(c.Members, Member{EtcdMember: m, State: memberState(c, m)})
 	}
 	slices.SortFunc(c.Members, func(a, b Member) int {
 		return cmp.Or(cmp.Compare(a.State.Severity, b.State.Severity), cmp.Compare(a.Name, b.Name))

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/operate/report"
 )
 
-// details is the content of the page of one Etcd, TalosCluster or ExternalEtcdBackup.
+// details is the content of the page of one Etcd, TalosCluster, ExternalEtcd or ExternalEtcdBackup.
 type details struct {
 	*summary
 	// Outage is the problem of a cluster that is down, and Attention has all other problems.

@@ -89,3 +89,25 @@ func TestOverviewOfAnInstallationWithOnlyExternalBackups(t *testing.T) {
 	})
 	s.send(asHTML, "/", nil, http.StatusOK, "/externaletcdbackups/shop/plane")
 }
+
+func TestExternalEtcd(t *testing.T) {
+	const path = "/externaletcds/shop/milvus"
+	s, b := newShop(t), externalBackup("hourly", metav1.ConditionTrue)
+	b.Spec.Endpoints, b.Spec.ExternalEtcdRef.Name = nil, "milvus"
+	e := &v1alpha1.ExternalEtcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "milvus"}}
+	e.Status.Members = []v1alpha1.ExternalEtcdMember{
+		{EtcdMember: v1alpha1.EtcdMember{Name: "default", Role: v1alpha1.RoleVoter, Started: true, Healthy: true}, Pod: "milvus-etcd-0"},
+	}
+	e.Status.Conditions = []metav1.Condition{
+		{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue},
+		{Type: v1alpha1.ConditionProtected, Status: metav1.ConditionFalse, Message: "The webhook is not asked."},
+	}
+	must(t, errors.Join(s.kube.Create(t.Context(), e), s.kube.Create(t.Context(), &b)))
+	s.send(asHTML, "/", nil, http.StatusOK, path, "Not protected")
+	body, _ := s.send(asHTML, path, nil, http.StatusOK, "milvus-etcd-0", "The webhook is not asked.", "Backup hourly", "Save to a file")
+	if strings.Contains(body, path+"/") {
+		t.Errorf("the page offers a change of the cluster:\n%s", body)
+	}
+	s.send(asJSON, path, nil, http.StatusOK, `"ExternalEtcd"`)
+	s.send(asHTML, "/externaletcdbackups/shop/hourly", nil, http.StatusOK, "<dd>milvus</dd>", "backup save externaletcdbackup/hourly")
+}

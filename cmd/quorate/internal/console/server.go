@@ -113,6 +113,7 @@ func (s *server) handler() http.Handler {
 		"GET /etcds" + one:               s.etcd,
 		"GET /talosclusters" + one:       s.talosCluster,
 		"GET /talosoperations" + one:     s.operation,
+		"GET /externaletcds" + one:       s.externalEtcd,
 		"GET /externaletcdbackups" + one: s.externalCluster,
 
 		"GET /talosclusters" + one + "/restore":  s.chooseSnapshot,

@@ -36,18 +36,21 @@ func Screen(c report.Cluster, manager report.Manager, width int) string {
 	}
 	fact("Manager:", manager.Step)
 	fact("Quorum:", conditions.Do(describeQuorum(c))...)
+	fact("Protects:", conditions.Do(c.Protection)...)
 	fact("Connect:", conditions.Do(describeConnection(c.Connection))...)
 	fact("Database:", conditions.Do(describeSpace(c.Space))...)
 	fact("Restore:", conditions.Do(describeLoss(c))...)
 	fact("Running:", c.Work...)
 	if len(c.MemberStates) > 0 {
-		rows = append(rows, "", memberTable(c.MemberStates))
+		rows = append(rows, "", memberTable(c.MemberStates, c.HasPods()))
 	}
 	return strings.Join(slices.Concat(rows, overrideRows(c, width), problemRows(c, width)), "\n") + "\n"
 }
 
 func describeQuorum(c report.Cluster) string {
 	switch {
+	case c.ExternalEtcd != "":
+		return "See ExternalEtcd " + c.ExternalEtcd + "."
 	case c.IsExternal:
 		return "Quorate only backs up this cluster, and does not report its members."
 	case c.MayFail != nil:
@@ -111,8 +114,8 @@ func whyNoRestorePoint(c report.Cluster) string {
 
 func age(t time.Time) string { return report.FormatDuration(report.Now().Sub(t)) }
 
-func memberTable(members []report.MemberState) string {
-	rows := [][]string{{"MEMBER", "STATE", "ROLE", "VERSION", "DATABASE"}}
+func memberTable(members []report.MemberState, withPods bool) string {
+	rows := [][]string{{"MEMBER", "STATE", "ROLE", "VERSION", "DATABASE", "POD"}}
 	for _, m := range members {
 		role, size := string(m.Role), ""
 		if m.IsLeader {
@@ -121,7 +124,12 @@ func memberTable(members []report.MemberState) string {
 		if m.DatabaseSize > 0 {
 			size = format.Bytes(m.DatabaseSize)
 		}
-		rows = append(rows, []string{cmp.Or(m.Name, string(m.ID)), m.State, role, string(m.Version), size})
+		rows = append(rows, []string{cmp.Or(m.Name, string(m.ID)), m.State, role, string(m.Version), size, m.Pod})
+	}
+	if !withPods {
+		for i, row := range rows {
+			rows[i] = row[:len(row)-1]
+		}
 	}
 	return table(rows)
 }
