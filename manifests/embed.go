@@ -7,6 +7,8 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
+	"slices"
+	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -50,6 +52,8 @@ var (
 	protection []byte
 	//go:embed protection/namespaces.yaml
 	namespaceProtection []byte
+	//go:embed webhook/external.yaml
+	externalProtection []byte
 )
 
 // LoadProtection decodes the policy that refuses to delete the CRDs, and its binding. Each
@@ -64,6 +68,16 @@ func LoadNamespaceProtection() (
 	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
 ) {
 	return loadPolicy(namespaceProtection, "the namespaces")
+}
+
+// LoadExternalProtection decodes the policy for the namespaces and the dependencies of the ExternalEtcds with an action, Deny or
+// Warn, and its binding. Each call returns new objects.
+func LoadExternalProtection(action string) (
+	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
+) {
+	separator, name := []byte("\n---\n"), []byte("name: quorate-external-"+strings.ToLower(action)+"\n")
+	documents := slices.DeleteFunc(bytes.Split(externalProtection, separator), func(d []byte) bool { return !bytes.Contains(d, name) })
+	return loadPolicy(bytes.Join(documents, separator), "the objects of ExternalEtcds")
 }
 
 func loadPolicy(file []byte, protected string) (

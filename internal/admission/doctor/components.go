@@ -23,7 +23,7 @@ func checkComponents(ctx context.Context, c Config) []Finding {
 	if err != nil {
 		return []Finding{{Unknown, err.Error(), "This quorate binary is faulty. Use a different build."}}
 	}
-	return []Finding{judgeComponents(configuration.Webhooks, matches)}
+	return append([]Finding{judgeComponents(configuration.Webhooks, matches)}, checkExternalEtcds(ctx, c)...)
 }
 
 func judgeComponents(webhooks []admissionregistrationv1.ValidatingWebhook, matches components.Matches) Finding {

@@ -141,8 +141,8 @@ func orStandard[T any](value *T, standard T) *T {
 // checkProtection looks for the policies that refuse to delete the CRDs, and the namespaces of protected Etcds.
 func checkProtection(ctx context.Context, c Config) []Finding {
 	findings := slices.Concat(
-		checkShippedPolicy(ctx, c, manifests.LoadProtection, "deleting a CRD, which can delete every Etcd"),
-		checkShippedPolicy(ctx, c, manifests.LoadNamespaceProtection, "deleting an Etcd's namespace, which deletes its data"))
+		checkShippedPolicy(ctx, c, manifests.LoadProtection, "protection", "deleting a CRD, which can delete every Etcd"),
+		checkShippedPolicy(ctx, c, manifests.LoadNamespaceProtection, "protection", "deleting an Etcd's namespace, which deletes its data"))
 	if len(findings) > 0 {
 		return findings
 	}
@@ -155,13 +155,13 @@ type policyLoader func() (
 )
 
 // checkShippedPolicy compares a policy and its binding with this version's. It returns nothing if they match.
-func checkShippedPolicy(ctx context.Context, c Config, load policyLoader, prevented string) []Finding {
+func checkShippedPolicy(ctx context.Context, c Config, load policyLoader, folder, prevented string) []Finding {
 	policy, binding, err := load()
 	if err != nil {
 		return []Finding{{Unknown, err.Error(), "This quorate binary is faulty. Use a different build."}}
 	}
 	name := policy.Name
-	const remedy = "Install it: kubectl apply -k manifests/protection, or helm upgrade."
+	remedy := "Install it: kubectl apply -k manifests/" + folder + ", or helm upgrade."
 	missing := func(what string) Finding {
 		return Finding{Failed, fmt.Sprintf("%s %s is missing, so nothing prevents %s", what, name, prevented), remedy}
 	}

@@ -68,7 +68,7 @@ func (c confinement) serves(resource string) bool {
 		return c.externalBackupsOnly || !c.withoutEtcd || !c.withoutTalos
 	case c.externalBackupsOnly:
 		return false
-	case strings.HasPrefix(resource, "etcd"):
+	case strings.HasPrefix(resource, "etcd"), resource == v1alpha1.ResourceExternalEtcds:
 		return !c.withoutEtcd
 	case strings.HasPrefix(resource, "talos"):
 		return !c.withoutTalos
