@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/cluster"
 	"github.com/quorate/quorate/reconcilers/etcd"
+	"github.com/quorate/quorate/reconcilers/external"
 	"github.com/quorate/quorate/webhooks"
 )
 
@@ -136,6 +137,8 @@ func metricsReference(t *testing.T) string {
 	_, err = etcd.NewMetrics(registry)
 	noError(t, err)
 	_, err = cluster.NewMetrics(registry)
+	noError(t, err)
+	_, err = external.NewMetrics(registry)
 	noError(t, err)
 	_, err = backup.NewMetrics(registry)
 	noError(t, err)

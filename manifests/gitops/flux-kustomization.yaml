@@ -12,6 +12,10 @@ spec:
     failed: *failed
     current: *current
   - apiVersion: quorate.dev/v1alpha1
+    kind: ExternalEtcd
+    failed: *failed
+    current: *current
+  - apiVersion: quorate.dev/v1alpha1
     kind: ExternalEtcdBackup
     failed: *failed
     current: *current

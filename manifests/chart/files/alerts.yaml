@@ -276,6 +276,37 @@ groups:
       runbook: Check the backup's MarkerUnproved event. Restores and member removals wait until you delete or adopt the marker. Find out who wrote it.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/restore/talos-offline.md#adopt-an-unsigned-marker
+  - alert: QuorateExternalNoQuorum
+    expr: max by (namespace, externaletcd) (quorate_externaletcd_quorate) == 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} has lost quorum and cannot accept writes.
+      runbook: Check the Quorate condition, and bring back the StatefulSet's pods. Quorate does not repair this cluster. Do not delete any PVC.
+      command: &externaletcd quorate status externaletcd/{{ $labels.externaletcd }} -n {{ $labels.namespace }}
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/external.md#restart-or-restore-a-broken-cluster
+  - alert: QuorateExternalNotProtected
+    expr: max by (namespace, externaletcd) (quorate_externaletcd_protected) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} is not protected from requests that would lose its quorum.
+      runbook: Check the Protected condition. It says whether the StatefulSet is missing, the members are unknown, or the webhook is not asked.
+      command: *externaletcd
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/external.md#start-the-protection
+  - alert: QuorateExternalMemberUnhealthy
+    # Some charts remove a member as it stops, which leaves no unhealthy member. A cluster of one or two has never had a margin.
+    expr: >-
+      max by (namespace, externaletcd) (quorate_externaletcd_unhealthy_members) > 0
+      or max by (namespace, externaletcd) (quorate_externaletcd_quorum_margin) == 0
+      and max by (namespace, externaletcd) (max_over_time(quorate_externaletcd_quorum_margin[1d])) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} has an unhealthy member, or can no longer tolerate a failure.
+      runbook: Check the Ready condition, which names the pods, and then their logs. Restarts and node drains wait if they would lose the quorum.
+      command: *externaletcd
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/external.md#what-is-refused
   - alert: QuorateTalosNoQuorum
     expr: max by (namespace, taloscluster) (quorate_taloscluster_quorate) == 0
     for: 2m

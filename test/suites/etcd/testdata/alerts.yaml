@@ -2,6 +2,25 @@
 rule_files: [../../../../manifests/chart/files/alerts.yaml]
 evaluation_interval: 1m
 tests:
+# ExternalEtcds: one member is unhealthy, one was removed, one cluster is down, and one has always had a single member.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_externaletcd_unhealthy_members{namespace="shop", externaletcd="five"}', values: 0x9 1x29 0x10}
+  - {series: 'quorate_externaletcd_quorum_margin{namespace="shop", externaletcd="five"}', values: 2x9 1x29 2x10}
+  - {series: 'quorate_externaletcd_quorum_margin{namespace="shop", externaletcd="shrunk"}', values: 1x9 0x29 1x10}
+  - {series: 'quorate_externaletcd_quorum_margin{namespace="shop", externaletcd="single"}', values: 0x50}
+  - {series: 'quorate_externaletcd_quorate{namespace="shop", externaletcd="down"}', values: 1x9 0x29 1x10}
+  - {series: 'quorate_externaletcd_protected{namespace="shop", externaletcd="down"}', values: 1x9 0x29 1x10}
+  promql_expr_test:
+  - {expr: 'ALERTS{namespace="shop"}', eval_time: 9m, exp_samples: []}
+  - expr: count by (alertname, externaletcd) (ALERTS{alertstate="firing", namespace="shop"})
+    eval_time: 30m
+    exp_samples:
+    - {labels: '{alertname="QuorateExternalMemberUnhealthy", externaletcd="five"}', value: 1}
+    - {labels: '{alertname="QuorateExternalMemberUnhealthy", externaletcd="shrunk"}', value: 1}
+    - {labels: '{alertname="QuorateExternalNoQuorum", externaletcd="down"}', value: 1}
+    - {labels: '{alertname="QuorateExternalNotProtected", externaletcd="down"}', value: 1}
+  - {expr: 'ALERTS{namespace="shop"}', eval_time: 45m, exp_samples: []}
 - interval: 1m
   input_series:
   - {series: quorate_rule_drift, values: 0x120}
