@@ -1,8 +1,8 @@
 // Command demo shows Quorate at work: a real control plane on this machine, Quorate
 // installed as it is shipped, and a transcript of kubectl commands and the API server's
 // answers; then real etcd members that survive three simultaneous deletions, and grow and
-// shrink by an edit of spec.replicas, with what happened and when. It ends with 1 when an answer is not as expected.
-// The transcript is also written to bin/demo.txt.
+// shrink by an edit of spec.replicas, with what happened and when; last, an ExternalEtcd that protects a chart's StatefulSet.
+// It ends with 1 when an answer is not as expected. The transcript is also written to bin/demo.txt.
 package main
 
 import (

@@ -69,7 +69,7 @@ func playMembers(ctx context.Context, w *world.World, tellers []*script.Transcri
 	defer func() { _ = controllers.Stop() }() // a second error would hide the first
 	m.say("\nNext, the controllers run a real etcd cluster and reconcile it with its spec.")
 	m.began = time.Now()
-	for _, s := range m.scenes() {
+	for _, s := range append(m.scenes(), m.externalScenes()...) {
 		if err := m.play(ctx, s); err != nil {
 			return m.result, err
 		}
