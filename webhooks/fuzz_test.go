@@ -44,7 +44,7 @@ func unreadable(target cel.LiveTarget) cel.Verdict {
 func malformed(r *cel.Request) error {
 	kinds := map[string]string{
 		"etcds": "Etcd", "talosclusters": "TalosCluster", "talosmachines": "TalosMachine", "talosetcdbackups": "TalosEtcdBackup", "talosoperations": "TalosOperation",
-		"externaletcdbackups": "ExternalEtcdBackup",
+		"externaletcds": "ExternalEtcd", "externaletcdbackups": "ExternalEtcdBackup",
 	}
 	subresources := map[string]bool{cel.Main: true, cel.Status: true, cel.Scale: r.Resource == "etcds"}
 	operations := map[cel.Operation]bool{cel.Create: true, cel.Update: true, cel.Delete: true}

@@ -22,6 +22,7 @@ var statuses = map[string]string{
 	"talosetcdbackups": `{"snapshots":[{"name":"etcd-20300102T150405Z.snapshot.age"}]}`,
 	"talosoperations":  `{"phase":"Running","etcdRestore":{"step":"Fencing"}}`,
 
+	"externaletcds":       `{"members":[{"id":"8e9e05c52164694d","role":"voter","pod":"a-0"}],"statefulSet":{"replicas":3,"selector":"app=a"}}`,
 	"externaletcdbackups": `{"memberURLs":["https://192.0.2.10:2379"]}`,
 }
 
@@ -32,6 +33,7 @@ func wholeObjects(t testing.TB) map[string]map[string]any {
 	for sample, resource := range map[string]string{
 		"etcd-bootstrap": "etcds", "taloscluster": "talosclusters", "talosmachine": "talosmachines",
 		"talosetcdbackup": "talosetcdbackups", "talosoperation": "talosoperations", "externaletcdbackup": "externaletcdbackups",
+		"externaletcd": "externaletcds",
 	} {
 		source, err := os.ReadFile("../manifests/samples/" + sample + ".yaml")
 		if err != nil {

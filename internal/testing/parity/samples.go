@@ -98,6 +98,8 @@ var hints = map[string][]any{
 	"spec.continuous.interval": {"4s", "5s", "30s", "10m", "11m"},
 	"spec.continuous.window":   {"10s", "24h", "24h", "720h"},
 
+	"spec.statefulSetRef.name": {"prod", "staging"},
+
 	"spec.etcdRef.name": {"prod", "staging"},
 	"spec.confirm":      {"prod", "prod", "staging"},
 
@@ -153,6 +155,7 @@ var presence = map[string]float64{
 	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,
 	"spec.pod.resources.requests.memory": 0.8, "spec.pod.resources.limits.memory": 0.8,
 	"spec.objectStore.provider": 0.6, "spec.objectStore.endpoint": 0.6, "spec.etcd.restoreFrom.objectStore.provider": 0.8,
+	"spec.endpoints": 0.85, "spec.externalEtcdRef": 0.15,
 	"spec.etcdRestore": 0.8, "status.etcdRestore": 0.6, "status.etcdMember": 0.7,
 	"spec.restore.snapshot": 0.8, "spec.etcdRestore.snapshot": 0.85, "spec.etcd.restoreFrom.snapshot": 0.8,
 	"spec.restore.target": 0.2, "spec.etcdRestore.target": 0.15, "spec.etcd.restoreFrom.target": 0.2,

@@ -54,7 +54,10 @@ func TestSamples(t *testing.T) {
 	ns := namespace(t)
 	files, err := filepath.Glob(filepath.Join(shared.Root, "manifests", "samples", "*.yaml"))
 	must(t, err)
-	order := []string{"etcd-production.yaml", "etcd.yaml", "etcdbackup.yaml", "externaletcdbackup.yaml", "etcdoperation.yaml", "etcd-bootstrap.yaml", "taloscluster.yaml", "talosmachine.yaml", "talosetcdbackup.yaml", "talosoperation.yaml"}
+	order := []string{
+		"etcd-production.yaml", "etcd.yaml", "etcdbackup.yaml", "externaletcd.yaml", "externaletcdbackup.yaml", "etcdoperation.yaml",
+		"etcd-bootstrap.yaml", "taloscluster.yaml", "talosmachine.yaml", "talosetcdbackup.yaml", "talosoperation.yaml",
+	}
 	for _, file := range files {
 		if filepath.Base(file) == "etcd-tls.yaml" {
 			continue // it has kinds of cert-manager, which is not here
@@ -90,7 +93,7 @@ func testColumns(t *testing.T, ns string) {
 			}
 		}
 	}
-	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 11 {
+	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 12 {
 		t.Errorf("kubectl get quorate lists:\n%s", all)
 	}
 }

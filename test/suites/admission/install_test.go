@@ -236,6 +236,7 @@ func TestChartValues(t *testing.T) {
 		{"podLabels.team=etcd", []string{"+team: etcd"}},
 		{"podAnnotations.team=etcd", []string{"+team: etcd", "+annotations:"}},
 		{"componentWebhookExcludedNamespaces={kube-system}", []string{
+			"+matchResources:",
 			"+namespaceSelector:", "+matchExpressions:", "+key: kubernetes.io/metadata.name", "+operator: NotIn", "+values:", "+kube-system",
 		}},
 		{"serviceAccountAnnotations.role=backups", []string{"+annotations:", "+role: backups"}},
@@ -257,13 +258,14 @@ func TestChartValues(t *testing.T) {
 		}
 	}
 	for mode, want := range map[string]string{
-		"Deny": "6 webhooks, 0 that warn, policies: true", "Warn": "6 webhooks, 4 that warn, policies: false",
+		"Deny": "11 webhooks, 1 that warn, policies: true", "Warn": "7 webhooks, 5 that warn, policies: false",
 		"Off": "2 webhooks, 0 that warn, policies: false", "false": "2 webhooks, 0 that warn, policies: false",
 	} {
 		all := renderChart(t, "componentProtection="+mode)
 		webhooks := all["ValidatingWebhookConfiguration quorate-gate"]
+		warning := strings.Count(webhooks, "path: /gate/warn") + strings.Count(webhooks, "path: /gate/external/warn")
 		got := fmt.Sprintf("%d webhooks, %d that warn, policies: %t", strings.Count(webhooks, "clientConfig:"),
-			min(strings.Count(webhooks, "path: /gate/warn"), strings.Count(webhooks, "failurePolicy: Ignore")),
+			min(warning, strings.Count(webhooks, "failurePolicy: Ignore")),
 			all["ValidatingAdmissionPolicy quorate-pods-for-users"] != "")
 		if got != want {
 			t.Errorf("componentProtection=%s gives %s, want %s", mode, got, want)
