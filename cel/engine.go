@@ -68,12 +68,7 @@ func (e *Engine) Judge(ctx context.Context, r *Request) (v Verdict) {
 		vars.judge(ctx, rules.gates, &v)
 		e.order.Sort(v.Findings)
 	}
-	if userRules != nil && !r.UserRulesDeadline.IsZero() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, r.UserRulesDeadline)
-		defer cancel()
-	}
-	vars.judge(ctx, userRules, &v)
+	vars.judgeUserRules(ctx, userRules, &v)
 	// These describe a change that happens, so they would mislead beside a refusal.
 	if v.Outcome = VerdictOf(v.Findings).Outcome; v.Outcome != Allow {
 		v.Warnings, v.Audited = nil, nil

@@ -109,8 +109,8 @@ func (g *gateRule) judge(ctx context.Context, vars *gateVars, budget *uint64) (_
 }
 
 func (g *gateRule) evaluate(ctx context.Context, vars *gateVars, budget *uint64) (_ Finding, holds bool) {
-	if err := ctx.Err(); err != nil {
-		return g.failed(err.Error()), false
+	if ctx.Err() != nil {
+		return g.failed(context.Cause(ctx).Error()), false
 	}
 	a := vars.of(ctx, g, budget)
 	result, cost, err := expr.Evaluate(ctx, g.program, a)

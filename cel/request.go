@@ -35,7 +35,8 @@ type Request struct {
 	IsExternal bool
 	// Now is the variable now. If it is zero, a rule that uses it ends in an error, and no exception is in force.
 	Now time.Time
-	// UserRulesDeadline ends the evaluation of the AdmissionRules. If it is zero, only the context does.
+	// UserRulesDeadline ends the evaluation of the AdmissionRules that deny; the others can take half a second longer. If it is
+	// zero, only the context does, and the rules are evaluated one at a time.
 	UserRulesDeadline time.Time
 
 	// Cluster provides live, facts and the namespace's labels. If it is nil, each read fails with ErrNoCluster.

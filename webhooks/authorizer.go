@@ -31,7 +31,7 @@ type access struct {
 	reviewer AccessReviewer
 
 	mu      sync.Mutex
-	answers map[accessKey]answer
+	answers map[accessKey]func() answer
 }
 
 type accessKey struct{ user, verb, namespace, group, resource, subresource, name, path string }
@@ -48,18 +48,19 @@ var _ authorizer.UnconditionalAuthorizer = (*access)(nil)
 func (a *access) Authorize(_ context.Context, attrs authorizer.Attributes) (authorizer.Decision, string, error) {
 	key := keyOf(attrs)
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	if known, ok := a.answers[key]; ok {
-		return known.decision, known.reason, known.err
-	}
-	got := a.ask(attrs)
 	if a.answers == nil {
-		a.answers = map[accessKey]answer{}
+		a.answers = map[accessKey]func() answer{}
 	}
+	once := a.answers[key]
+	if once == nil {
+		once = sync.OnceValue(func() answer { return a.ask(attrs) })
+		a.answers[key] = once
+	}
+	a.mu.Unlock() // A slow review must not hold up that of another rule.
+	got := once()
 	if got.err != nil {
 		got.err = fmt.Errorf("could not check whether %q may %s: %s", key.user, key, a.budget.cause(got.err))
 	}
-	a.answers[key] = got
 	return got.decision, got.reason, got.err
 }
 

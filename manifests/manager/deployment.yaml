@@ -62,7 +62,7 @@ spec:
         readinessProbe:
           httpGet: {path: /readyz, port: probes}
           periodSeconds: 2
-          failureThreshold: 1
+          failureThreshold: 3
           timeoutSeconds: 3
         livenessProbe:
           httpGet: {path: /healthz, port: probes}

@@ -108,7 +108,7 @@ imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 readinessProbe:
   httpGet: {path: /readyz, {{ $probes -}} }
   periodSeconds: 2
-  failureThreshold: 1
+  failureThreshold: 3
   timeoutSeconds: 3
 livenessProbe:
   httpGet: {path: /healthz, {{ $probes -}} }

@@ -115,7 +115,7 @@ func (w *World) container() corev1.Container {
 		},
 		ReadinessProbe: &corev1.Probe{
 			ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/readyz", Port: intstr.FromInt32(8081)}},
-			PeriodSeconds: 2, FailureThreshold: 1, TimeoutSeconds: 3,
+			PeriodSeconds: 2, FailureThreshold: 3, TimeoutSeconds: 3,
 		},
 		LivenessProbe: &corev1.Probe{
 			ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/healthz", Port: intstr.FromInt32(8081)}},
