@@ -31,7 +31,7 @@ func (g *Gate) recordBypasses(review *reviewRequest, response *admissionv1.Admis
 			g.logBypass(review, b)
 			// A gate that reserves disruptions refuses instead of warning, so a review for that path is probably forged.
 			if !review.isOnlyWarned || review.isExternal || g.reservations == nil {
-				g.events.send(review, b)
+				g.events.send(review, bypassNotice(review, b))
 			}
 		}
 	}

@@ -143,13 +143,64 @@ func TestEveryWayPastTheGateLeavesARecord(t *testing.T) {
 	}
 }
 
+func TestRefusalsAndAuditedRequestsGetOneEvent(t *testing.T) {
+	const refused = `RequestRefused: User "alice" (unverified) was refused a request to update this object: `
+	for _, tt := range []struct {
+		name    string
+		arrange func(*testing.T) *fixture
+		want    string
+	}{
+		{"two rules", func(t *testing.T) *fixture {
+			f := newFixture(t)
+			f.judge.verdict = denying(cel.Finding{Rule: "a", Outcome: cel.Deny, Message: "No. (a)"},
+				cel.Finding{Rule: "b", Outcome: cel.RuleError, Message: "no such key"})
+			return f
+		}, refused + "No. (a) rule b could not be evaluated: no such key"},
+		{"a failed read", func(t *testing.T) *fixture {
+			f := newFixture(t)
+			f.judge.verdict = func(*cel.Request) cel.Verdict { return unreadable(cel.LiveTarget{Resource: "etcds", Namespace: "ns"}) }
+			return f
+		}, refused + `could not read the etcds in namespace "ns": broken; nothing was changed, try again (live-read)`},
+		{"an Audit rule", func(t *testing.T) *fixture {
+			return withUserRule(t, "true", v1alpha1.AdmissionRuleSpec{Action: v1alpha1.RuleAudit, Expression: "false"})
+		}, `AuditRuleViolated: User "alice" (unverified) violated an Audit rule in a request to update this object: No. (own)`},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := tt.arrange(t)
+				left, g := f.keepRecords(), f.gate(t)
+				for events, dryRun := range []string{"true", "false"} {
+					sendReview(t, g, Path, reviewOf(fields{"dryRun": dryRun}), nil)
+					synctest.Wait()
+					if last := left.log[len(left.log)-1]; len(left.events) != events || !strings.Contains(last, `"dryRun"=`+dryRun) {
+						t.Fatalf("after dryRun=%s: got the events %v and the log line %s", dryRun, left.events, last)
+					}
+				}
+				if got := left.events[0].Reason + ": " + left.events[0].Message; got != tt.want {
+					t.Errorf("got %q, want %q", got, tt.want)
+				}
+			})
+		})
+	}
+}
+
+func TestEventOfAClusterScopedObjectIsInTheDefaultNamespace(t *testing.T) {
+	review := &reviewRequest{
+		Resource: metav1.GroupVersionResource(v1alpha1.GroupVersion.WithResource("admissionrules")), Operation: "UPDATE", Name: "a",
+	}
+	event, ok := newEvent(review, withRuleKind(t).options.Resources, notice{}, time.Now())
+	if !ok || event.Namespace != "default" || event.InvolvedObject.Namespace != "" {
+		t.Errorf("got %v", event)
+	}
+}
+
 func TestExceptionDoesNotLiftABuiltInRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := withExceptionBeside(t, "false")
 		left := f.keepRecords()
 		response := f.ask(t, reviewOf(nil))
 		synctest.Wait()
-		if response.Allowed || response.AuditAnnotations["exceptions"] != "" || len(left.events) > 0 {
+		if response.Allowed || response.AuditAnnotations["exceptions"] != "" || len(left.events) != 1 || left.events[0].Reason != reasonRefused {
 			t.Errorf("got %+v and the events %v, want a refusal without a record of the exception", response, left.events)
 		}
 	})
@@ -198,7 +249,7 @@ func TestEventsCannotBeFlooded(t *testing.T) {
 				sender.send(&reviewRequest{
 					Resource: metav1.GroupVersionResource(v1alpha1.GroupVersion.WithResource("etcds")), Operation: "UPDATE",
 					Namespace: namespace(i), Name: fmt.Sprint("etcd-", i),
-				}, cel.Bypass{Type: bypass})
+				}, notice{reason: bypassReasons[bypass]})
 			}
 			synctest.Wait()
 			return len(left.events) - before
@@ -221,7 +272,7 @@ func TestEventOfAForgedReviewIsBounded(t *testing.T) {
 	}
 	valid.UserInfo.Username = long
 	bypass := cel.Bypass{Type: cel.ByWarning, Rule: "own", Message: strings.Repeat("ä", 1000)}
-	event, ok := bypassEvent(&valid, knownResources(t), bypass, time.Now())
+	event, ok := newEvent(&valid, knownResources(t), bypassNotice(&valid, bypass), time.Now())
 	if !ok || len(event.Message) > maxEventMessage || strings.Contains(event.Message, "\n") || !strings.HasSuffix(event.Message, "(own)") ||
 		!strings.Contains(event.Message, "(unverified)") || event.InvolvedObject.Name != "generated-x7k2p" || event.InvolvedObject.UID != "7" {
 		t.Errorf("got %v", event)
@@ -235,7 +286,7 @@ func TestEventOfAForgedReviewIsBounded(t *testing.T) {
 	} {
 		forged := valid
 		forge(&forged)
-		if event, ok := bypassEvent(&forged, knownResources(t), bypass, time.Now()); ok {
+		if event, ok := newEvent(&forged, knownResources(t), bypassNotice(&forged, bypass), time.Now()); ok {
 			t.Errorf("with a forged %s: got %v", name, event)
 		}
 	}

@@ -45,8 +45,21 @@ const (
 	eventSource = "quorate-webhook"
 )
 
-var eventReasons = map[cel.BypassType]string{
+const (
+	reasonRefused = "RequestRefused"
+	reasonAudited = "AuditRuleViolated"
+)
+
+var bypassReasons = map[cel.BypassType]string{
 	cel.ByException: "ExceptionUsed", cel.ByWarning: "RuleViolated", cel.ByOverride: "OverrideUsed",
+}
+
+// notice is what an Event says about a request.
+type notice struct {
+	reason string
+	// rule is named at the end of a message that has to be cut.
+	rule    string
+	message string
 }
 
 // eventSender writes Events in the background, and drops those above the limits. It only creates, and does not retry, so the webhook needs
@@ -74,11 +87,11 @@ func newEventSender(writer EventWriter, known Resources, c clock.PassiveClock, l
 	}
 }
 
-func (s *eventSender) send(review *reviewRequest, b cel.Bypass) {
+func (s *eventSender) send(review *reviewRequest, n notice) {
 	if s == nil {
 		return
 	}
-	event, ok := bypassEvent(review, s.known, b, s.clock.Now())
+	event, ok := newEvent(review, s.known, n, s.clock.Now())
 	if !ok || !s.allows(event) {
 		return
 	}
@@ -97,52 +110,75 @@ func (s *eventSender) allows(event *corev1.Event) bool {
 	return !s.perNamespace.Filter(event) && s.total.TryAccept()
 }
 
-// bypassEvent returns the Event about the object of a review. There is none if the review names no object that could exist.
-func bypassEvent(review *reviewRequest, known Resources, b cel.Bypass, now time.Time) (_ *corev1.Event, ok bool) {
+// newEvent returns the Event about the object of a review. There is none if the review names no object that could exist.
+func newEvent(review *reviewRequest, known Resources, n notice, now time.Time) (_ *corev1.Event, ok bool) {
 	res, err := recognise(review, known)
 	name := review.objectName()
 	// A Scale has the UID of its parent.
 	uid := cmp.Or(metadataString(review.OldObject, "uid"), metadataString(review.Object, "uid"))
-	if err != nil || len(validation.IsDNS1123Label(review.Namespace)) > 0 || len(validation.IsDNS1123Subdomain(name)) > 0 ||
+	namespace, eventNamespace := review.Namespace, review.Namespace
+	if res.isClusterScoped {
+		namespace, eventNamespace = "", metav1.NamespaceDefault // The API server accepts such an Event nowhere else.
+	}
+	if err != nil || len(validation.IsDNS1123Label(eventNamespace)) > 0 || len(validation.IsDNS1123Subdomain(name)) > 0 ||
 		len(uid) > maxUID {
 		return nil, false
 	}
+	if len(n.message) > maxEventMessage {
+		// The rule's name usually ends the message.
+		rule := "… (" + n.rule + ")"
+		n.message = conditions.Cut(n.message, maxEventMessage-len(rule)) + rule
+	}
 	return &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Namespace: review.Namespace, GenerateName: name + "-"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: eventNamespace, GenerateName: name + "-"},
 		InvolvedObject: corev1.ObjectReference{
-			APIVersion: res.kind.GroupVersion().String(), Kind: res.kind.Kind, Namespace: review.Namespace, Name: name, UID: types.UID(uid),
+			APIVersion: res.kind.GroupVersion().String(), Kind: res.kind.Kind, Namespace: namespace, Name: name, UID: types.UID(uid),
 		},
-		Type: corev1.EventTypeWarning, Reason: eventReasons[b.Type], Message: bypassMessage(review, b),
+		Type: corev1.EventTypeWarning, Reason: n.reason, Message: n.message,
 		Source: corev1.EventSource{Component: eventSource}, ReportingController: eventSource,
 		FirstTimestamp: metav1.NewTime(now), LastTimestamp: metav1.NewTime(now), Count: 1,
 	}, true
 }
 
-// bypassMessage leaves out an exception's reason, because the namespace's users may not be allowed to read AdmissionRules.
-// It speaks of a request, because another webhook can still refuse that.
-func bypassMessage(review *reviewRequest, b cel.Bypass) string {
+// bypassNotice leaves out an exception's reason, because the namespace's users may not be allowed to read AdmissionRules.
+func bypassNotice(review *reviewRequest, b cel.Bypass) notice {
+	n := notice{reason: bypassReasons[b.Type], rule: b.Rule}
+	switch user, request := describe(review); b.Type {
+	case cel.ByException:
+		n.message = fmt.Sprintf("User %s used the exception %s of rule %s in %s.", user, b.Exception.Name, b.Rule, request)
+	case cel.ByOverride:
+		n.message = fmt.Sprintf("User %s used the verb override on %s to pass rule %s in %s.", user, b.Object, b.Rule, request)
+	default:
+		n.message = fmt.Sprintf("User %s was only warned in %s: %s", user, request, b.Message)
+	}
+	return n
+}
+
+// findingsNotice has all findings of a request, so that one request does not use up its namespace's Events. The reason is
+// reasonRefused or reasonAudited.
+func findingsNotice(review *reviewRequest, reason string, findings []cel.Finding) notice {
+	user, request := describe(review)
+	n := notice{reason, findings[0].Rule, fmt.Sprintf("User %s was refused %s:", user, request)}
+	if reason == reasonAudited {
+		n.message = fmt.Sprintf("User %s violated an Audit rule in %s:", user, request)
+	}
+	for _, f := range findings {
+		if len(n.message) <= maxEventMessage {
+			n.message += " " + fieldError(f).Detail
+		}
+	}
+	return n
+}
+
+// describe speaks of a request and not of a change, because another webhook can still refuse that.
+func describe(review *reviewRequest) (user, request string) {
 	// Escaping comes first, because it could otherwise push the word "unverified" out of the message.
-	user := strconv.Quote(review.UserInfo.Username)
+	user = strconv.Quote(review.UserInfo.Username)
 	if len(user) > maxEventUser {
 		user = conditions.Cut(user, maxEventUser) + `…"`
 	}
 	if !review.isVerified {
 		user += " (unverified)"
 	}
-	request := "a request to " + strings.ToLower(review.Operation) + " this object"
-	var message string
-	switch b.Type {
-	case cel.ByException:
-		message = fmt.Sprintf("User %s used the exception %s of rule %s in %s.", user, b.Exception.Name, b.Rule, request)
-	case cel.ByOverride:
-		message = fmt.Sprintf("User %s used the verb override on %s to pass rule %s in %s.", user, b.Object, b.Rule, request)
-	default:
-		message = fmt.Sprintf("User %s was only warned in %s: %s", user, request, b.Message)
-	}
-	if len(message) > maxEventMessage {
-		// The rule's name usually ends the message.
-		rule := "… (" + b.Rule + ")"
-		message = conditions.Cut(message, maxEventMessage-len(rule)) + rule
-	}
-	return message
+	return user, "a request to " + strings.ToLower(review.Operation) + " this object"
 }

@@ -43,7 +43,7 @@ type Options struct {
 	// Reservations reads and writes Leases and PodDisruptionBudgets, without a cache. If it is nil, the deletion of
 	// an Etcd's pod or PVC reserves nothing, and deletions that arrive together can all be admitted.
 	Reservations client.Client
-	// Events stores the Events about requests that got past a rule. If it is nil, there are none.
+	// Events stores the Events about requests that were refused, or got past a rule. If it is nil, there are none.
 	Events EventWriter
 	// Controller is the exact user name of our controller's ServiceAccount.
 	Controller string
@@ -134,7 +134,9 @@ func (g *Gate) turnAway(r *reviewRequest, err error) *admissionv1.AdmissionRespo
 		r.bypasses = []cel.Bypass{{Type: cel.ByWarning, Rule: no.id, Message: no.message}}
 		return respondWith(no)
 	}
-	g.log.Info("request refused", "uid", r.UID, "resource", r.Resource.Resource, "namespace", r.Namespace, "name", r.Name, "user", r.UserInfo.Username, "message", no.message)
+	g.log.Info("request refused", "uid", r.UID, "resource", r.Resource.Resource, "namespace", r.Namespace, "name", r.Name,
+		"user", r.UserInfo.Username, "dryRun", r.DryRun, "message", no.message)
+	g.sendFindings(r, reasonRefused, []cel.Finding{{Rule: no.id, Message: no.message}})
 	return respondWith(no)
 }
 
@@ -193,7 +195,7 @@ func (g *Gate) judged(ctx context.Context, b budget, r *cel.Request, reader *liv
 	return verdict, nil
 }
 
-// record counts a verdict, logs a refusal, and notes the rules that the request got past.
+// record counts a verdict, reports a refusal, and notes the rules that the request got past.
 func (g *Gate) record(review *reviewRequest, r *cel.Request, v cel.Verdict) {
 	review.bypasses = slices.Clip(v.Bypasses)
 	if r.IsController {
@@ -202,12 +204,14 @@ func (g *Gate) record(review *reviewRequest, r *cel.Request, v cel.Verdict) {
 	for _, f := range v.Audited {
 		g.count(f.Rule, audited, review)
 		g.log.Info("request violates an audited rule", "uid", review.UID, "rule", f.Rule, "resource", r.Resource,
-			"namespace", r.Namespace, "name", shownName(r), "user", r.User.Username, "message", f.Message)
+			"namespace", r.Namespace, "name", shownName(r), "user", r.User.Username, "dryRun", review.DryRun, "message", f.Message)
 	}
+	g.sendFindings(review, reasonAudited, v.Audited)
 	if v.Outcome == cel.Allow {
 		g.count(noRule, cel.Allow, review)
 		return
 	}
+	g.sendFindings(review, reasonRefused, v.Findings)
 	for _, f := range v.Findings {
 		g.count(f.Rule, f.Outcome, review)
 		if review.isOnlyWarned {
@@ -215,7 +219,14 @@ func (g *Gate) record(review *reviewRequest, r *cel.Request, v cel.Verdict) {
 			continue
 		}
 		g.log.Info("request refused", "uid", review.UID, "rule", f.Rule, "verdict", f.Outcome, "resource", r.Resource, "subresource", r.Subresource,
-			"namespace", r.Namespace, "name", shownName(r), "user", r.User.Username, "message", f.Message)
+			"namespace", r.Namespace, "name", shownName(r), "user", r.User.Username, "dryRun", review.DryRun, "message", f.Message)
+	}
+}
+
+// sendFindings sends one Event. A dry run must have no side effect, and a request that is only warned gets the Events of its bypasses.
+func (g *Gate) sendFindings(review *reviewRequest, reason string, findings []cel.Finding) {
+	if len(findings) > 0 && !review.DryRun && !review.isOnlyWarned {
+		g.events.send(review, findingsNotice(review, reason, findings))
 	}
 }
 

@@ -6,8 +6,8 @@
 # DELETE is matched only where a rule checks deletions, so that an unavailable webhook does
 # not block the deletion of a namespace.
 #
-# The side effects are an Event for a request that got past a rule, and the reservation of
-# an admitted deletion.
+# The side effects are an Event for a request that was refused or got past a rule, and the
+# reservation of an admitted deletion.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/product"
 	"github.com/quorate/quorate/test/harness/world"
 )
 
@@ -31,7 +32,15 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) (code int, err error) {
-	shared, err = world.Start(context.Background(), world.Options{Cluster: cluster.Options{ControllerManager: true}})
+	root, err := product.Root(context.Background())
+	if err != nil {
+		return 1, err
+	}
+	policy, err := refusalsBlock(root, "yaml")
+	if err != nil {
+		return 1, err
+	}
+	shared, err = world.Start(context.Background(), world.Options{Cluster: cluster.Options{ControllerManager: true, AuditPolicy: policy}})
 	if err != nil {
 		return 1, err
 	}
