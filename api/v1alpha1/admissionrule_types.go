@@ -345,6 +345,9 @@ type RuleViolation struct {
 // ConditionAudited is True if the existing objects were checked against an AdmissionRule.
 const ConditionAudited = "Audited"
 
+// ConditionRulesViolated is on an object that violates AdmissionRules, with the reason ReasonViolated. Operations never have it.
+const ConditionRulesViolated, ReasonViolated = "RulesViolated", "Violated"
+
 // AdmissionRuleList is a list of AdmissionRule.
 //
 // +kubebuilder:object:root=true

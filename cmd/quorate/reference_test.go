@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/admission/components"
+	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/cluster"
@@ -133,6 +134,8 @@ func rulesReference(t *testing.T) string {
 func metricsReference(t *testing.T) string {
 	registry := &recordingRegistry{}
 	_, err := webhooks.NewMetrics(registry)
+	noError(t, err)
+	_, err = userrules.NewMetrics(registry)
 	noError(t, err)
 	_, err = etcd.NewMetrics(registry)
 	noError(t, err)

@@ -74,3 +74,21 @@ func TestGaugesNeverGoStale(t *testing.T) {
 		want("talosetcdbackup_recording_lag_seconds", absent)
 	})
 }
+
+// The alert for an Etcd without a backup depends on this series.
+func TestEtcdBackupNamesItsEtcdUntilItIsDeleted(t *testing.T) {
+	registry := prometheus.NewPedanticRegistry()
+	metrics, err := NewMetrics(registry)
+	if err != nil {
+		t.Fatal(err)
+	}
+	series := metrics.of(&v1alpha1.EtcdBackup{})
+	series.ObserveEtcd("orders")
+	series.ObserveEtcd("carts") // The backup was recreated.
+	if got := readGauge(t, registry, "etcdbackup_info"); got != 1 {
+		t.Errorf("got %v, want one series with the value 1", got)
+	}
+	if series.Forget(); readGauge(t, registry, "etcdbackup_info") != absent {
+		t.Error("the series outlasts the backup")
+	}
+}

@@ -96,6 +96,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 		r.Metrics.of(b).ForgetRecording()
 		return reconcile.Result{}, nil // what is stored stays
 	}
+	r.Metrics.of(b).ObserveEtcd(b.BackupSpec().ClusterRef.Name)
 	cluster := clusterKey(kindOf(b), b.GetNamespace(), b.BackupSpec().ClusterRef.Name)
 	if hasTurn := r.turns.TryAcquire(cluster, 1, onePerCluster) == nil; !hasTurn {
 		return reconcile.Result{RequeueAfter: engine.Soonest}, nil

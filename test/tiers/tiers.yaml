@@ -106,7 +106,11 @@ packages:
   - {path: test/suites/patroni, default: long, alone: {TestPatroniKeepsItsPrimary: 7}}
   - {path: test/suites/unfamiliar, default: long, alone: {TestUnfamiliarCluster: 7}}
 
-  - {path: test/suites/admission, default: ci, quick: [TestScaleSubresource], long: [TestOtherNamespacesAreNeverHeldUp], minutes: 2}
+  - path: test/suites/admission
+    default: ci
+    quick: [TestScaleSubresource]
+    long: [TestManyAdmissionRules, TestOtherNamespacesAreNeverHeldUp]
+    minutes: 3
 
   - path: test/suites/talosmachine
     default: long

@@ -3,7 +3,6 @@ package userrules
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,100 +28,29 @@ const (
 	auditTimeout  = 30 * time.Second
 	// namespaceTimeout is one namespace's share of auditTimeout.
 	namespaceTimeout = auditTimeout / 3
+	// ruleTimeout and ruleNamespaceTimeout are one rule's shares of those two.
+	ruleTimeout          = auditTimeout / 2
+	ruleNamespaceTimeout = namespaceTimeout / 3
 	// objectsPerReader is how many objects share the results of live reads.
 	objectsPerReader = 100
 	maxViolations    = 50
 )
 
-// Auditor maintains the webhook's rules, and the conditions and violations of the AdmissionRules.
-// Its writes depend only on what it reads, so each replica of the manager can run one.
-type Auditor struct {
-	Store *Store
-	// Objects reads the existing objects.
-	Objects interface {
-		Walk(ctx context.Context, resource, namespace string, visitor kube.Visitor) error
-	}
-	// Configuration names the ValidatingWebhookConfiguration.
-	Configuration string
-	// Namespace has the webhook's pods.
-	Namespace string
-	// WatchNamespaces limits the audit. It is empty for all namespaces.
-	WatchNamespaces []string
-
-	lastAudit time.Time
-	// isIdle is set while there are no AdmissionRules and the webhook has no rules.
-	isIdle bool
-}
-
-// Run works until the context ends.
-func (a *Auditor) Run(ctx context.Context) {
-	a.Store.repeat(ctx, "maintain the AdmissionRules", a.pass)
-}
-
-func (a *Auditor) pass(ctx context.Context, entries []entry) error {
-	now := time.Now()
-	isDue := now.Sub(a.lastAudit) >= auditInterval
-	if len(entries) == 0 && a.isIdle && !isDue {
-		return nil
-	}
-	if isDue {
-		a.lastAudit = now
-	}
-	routing := a.route(ctx, entries)
-	if apierrors.IsConflict(routing) { // Another replica was faster.
-		routing = a.route(ctx, entries)
-	}
-	a.isIdle = len(entries) == 0
-	if a.isIdle {
-		if apierrors.IsNotFound(routing) || errors.Is(routing, errNoWebhook) {
-			return nil
-		}
-		a.isIdle = routing == nil
-		return routing
-	}
-	pods, err := a.webhookPods(ctx)
-	if err != nil {
-		return err
-	}
-	audited := a.audit(ctx, slices.DeleteFunc(slices.Clone(entries), func(e entry) bool {
-		return !isDue && e.object.Status.ObservedGeneration == e.object.Generation
-	}))
-	var errs []error
-	for _, e := range entries {
-		status := *e.object.Status.DeepCopy()
-		status.Replicas = withoutDeletedPods(status.Replicas, pods)
-		status.Exceptions = exceptionsInForce(e.object, time.Now())
-		meta.SetStatusCondition(&status.Conditions, readyCondition(e, pods, routing))
-		if found, ok := audited[e.object.Name]; ok {
-			found.report(&status)
-		}
-		status.ObservedGeneration = e.object.Generation
-		errs = append(errs, a.Store.writeStatus(ctx, e.object, status))
-	}
-	return errors.Join(errs...)
-}
-
-func (a *Auditor) webhookPods(ctx context.Context) ([]corev1.Pod, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	pods, err := a.Store.Client.CoreV1().Pods(a.Namespace).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=quorate"})
-	if err != nil {
-		return nil, fmt.Errorf("list the webhook's pods: %w", err)
-	}
-	return slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return !servesWebhook(p) }), nil
-}
-
 // findings is the result of one rule's audit.
 type findings struct {
 	entry
 	// first has up to maxViolations of the total.
-	first []v1alpha1.RuleViolation
-	total int32
+	first       []v1alpha1.RuleViolation
+	total       int32
+	byNamespace map[string]int
+	// spent is the time that the rule has taken of this audit, and spentHere that in the current namespace.
+	spent, spentHere time.Duration
 	// reason and message are set if the objects were not checked.
 	reason, message string
 }
 
 func (f *findings) add(namespace, name, message string) {
+	f.byNamespace[namespace]++
 	if f.total++; len(f.first) < maxViolations {
 		f.first = append(f.first, v1alpha1.RuleViolation{Namespace: namespace, Name: name, Message: strings.Clone(conditions.Cut(message, maxMessage))})
 	}
@@ -139,13 +66,13 @@ func (f *findings) report(status *v1alpha1.AdmissionRuleStatus) {
 	meta.SetStatusCondition(&status.Conditions, c)
 }
 
-// audit reads each resource once for all its rules, and returns the findings by the rule's name.
-func (a *Auditor) audit(ctx context.Context, entries []entry) map[string]*findings {
+// audit reads each resource once for all its rules. It returns the findings by the rule's name, and the conditions that are outdated.
+func (a *Auditor) audit(ctx context.Context, entries []entry) (all map[string]*findings, changes []conditionChange) {
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
-	all, byResource := map[string]*findings{}, map[string][]*findings{}
+	all, byResource := map[string]*findings{}, a.uncleanResources()
 	for _, e := range entries {
-		f, rule := &findings{entry: e}, e.compiled.Rule
+		f, rule := &findings{entry: e, byNamespace: map[string]int{}}, e.compiled.Rule
 		all[e.object.Name] = f
 		if slices.Equal(rule.RunsOn(), []cel.Operation{cel.Delete}) {
 			f.reason, f.message = "OnlyDeletions", "An existing object cannot violate a rule that applies only to deletions."
@@ -155,16 +82,43 @@ func (a *Auditor) audit(ctx context.Context, entries []entry) map[string]*findin
 	}
 	spent := map[string]time.Duration{}
 	for _, resource := range slices.Sorted(maps.Keys(byResource)) {
-		err := a.walk(ctx, resource, &checker{ctx: ctx, store: a.Store, rules: byResource[resource], spent: spent})
-		for _, f := range byResource[resource] {
-			if ctx.Err() != nil {
+		c := &checker{ctx: ctx, store: a.Store, resource: resource, rules: byResource[resource], spent: spent}
+		err := a.walk(ctx, resource, c)
+		changes = append(changes, c.changes...)
+		isUnserved := apierrors.IsNotFound(err) || apierrors.IsForbidden(err)
+		a.isClean[resource] = len(c.rules) == 0 && len(c.changes) == 0 && (err == nil || isUnserved)
+		for _, f := range c.rules {
+			switch rule := f.compiled.Rule; {
+			case f.reason != "":
+			case ctx.Err() != nil:
 				f.reason, f.message = "TimedOut", fmt.Sprintf("Checking the existing objects against all rules took more than %s.", auditTimeout)
-			} else if err != nil {
+			case err != nil:
 				f.reason, f.message = "ListFailed", conditions.Cut(fmt.Sprintf("The existing objects could not be listed: %v", err), maxMessage)
+			case f.total == 0 && !slices.Contains(rule.RunsOn(), cel.Create) && rule.Mentions("oldSelf"):
+				f.reason, f.message = "OnlyUpdates", "The rule checks what an update changes, which the existing objects do not show. "+
+					"The webhook's Events and metrics report the requests that violate it."
 			}
 		}
 	}
-	return all
+	return all, changes
+}
+
+// uncleanResources returns the resources that may have an object with the condition RulesViolated, each without rules. At first,
+// any of them may, because the rule could have been deleted while no manager ran.
+func (a *Auditor) uncleanResources() map[string][]*findings {
+	if a.isClean == nil {
+		a.isClean = map[string]bool{}
+		for _, crd := range a.Store.CRDs {
+			a.isClean[crd.Spec.Names.Plural] = !canHaveCondition(crd.Spec.Names.Plural)
+		}
+	}
+	unclean := map[string][]*findings{}
+	for resource, isClean := range a.isClean {
+		if !isClean {
+			unclean[resource] = nil
+		}
+	}
+	return unclean
 }
 
 func (a *Auditor) walk(ctx context.Context, resource string, c *checker) error {
@@ -183,14 +137,16 @@ func (a *Auditor) walk(ctx context.Context, resource string, c *checker) error {
 
 // checker evaluates the rules of one resource for each object that it visits.
 type checker struct {
-	ctx   context.Context
-	store *Store
-	rules []*findings
+	ctx      context.Context
+	store    *Store
+	resource string
+	rules    []*findings
+	changes  []conditionChange
 	// spent is the time that each namespace has taken of this audit.
 	spent map[string]time.Duration
 
 	// reader has served so many objects of the namespace.
-	reader    cel.ClusterReader
+	reader    *live.Reader
 	namespace string
 	served    int
 	reads     *kube.Hold
@@ -202,6 +158,39 @@ var errNamespaceTimeout = fmt.Errorf("the namespace's objects took more than %s"
 // Visit implements kube.Visitor.
 func (c *checker) Visit(namespace string, object map[string]any) error {
 	began := time.Now()
+	c.prepare(namespace)
+	defer func() { c.spent[namespace] += time.Since(began) }()
+	messages, isComplete := make([]string, len(c.rules)), true
+	for i, f := range c.rules {
+		if f.reason != "" || f.spentHere >= ruleNamespaceTimeout {
+			isComplete = false
+		} else if messages[i] = c.evaluate(f, object, began); c.reads.Err() != nil {
+			return errNamespaceTimeout
+		}
+	}
+	u := &unstructured.Unstructured{Object: object}
+	var violations []ruleMessage
+	for i, f := range c.rules {
+		if messages[i] != "" {
+			f.add(namespace, u.GetName(), messages[i])
+			violations = append(violations, ruleMessage{f.object.Name, messages[i]})
+		}
+	}
+	// The condition stays if it could be about a rule that was not evaluated.
+	message := conditionMessage(violations)
+	if canHaveCondition(c.resource) && message != storedMessage(object) && (isComplete || message != "") {
+		c.changes = append(c.changes, conditionChange{c.resource, namespace, u.GetName(), u.GetUID(), u.GetGeneration(), message})
+	}
+	return nil
+}
+
+// prepare makes a reader for the next object, unless the current one can serve it.
+func (c *checker) prepare(namespace string) {
+	if namespace != c.namespace {
+		for _, f := range c.rules {
+			f.spentHere = 0
+		}
+	}
 	if c.reader == nil || namespace != c.namespace || c.served == objectsPerReader {
 		c.dropReader()
 		c.reads = &kube.Hold{}
@@ -210,26 +199,30 @@ func (c *checker) Visit(namespace string, object map[string]any) error {
 		c.namespace, c.served = namespace, 0
 	}
 	c.served++
-	defer func() { c.spent[namespace] += time.Since(began) }()
-	messages := make([]string, len(c.rules))
-	for i, f := range c.rules {
-		if messages[i] = violation(c.reads, f.compiled, object, c.reader, began); c.reads.Err() != nil {
-			return errNamespaceTimeout
-		}
-	}
-	for i, f := range c.rules {
-		if messages[i] != "" {
-			f.add(namespace, (&unstructured.Unstructured{Object: object}).GetName(), messages[i])
-		}
-	}
-	return nil
 }
+
+// evaluate returns a rule's message for an object, and charges the time to the rule, so that a slow rule leaves the others theirs.
+func (c *checker) evaluate(f *findings, object map[string]any, now time.Time) string {
+	began := time.Now()
+	c.reader.Deadline = began.Add(ruleNamespaceTimeout)
+	message := violation(c.reads, f.compiled, object, c.reader, now)
+	took := time.Since(began)
+	if f.spent += took; f.spent >= ruleTimeout {
+		f.reason, f.message = "TimedOut", fmt.Sprintf("Checking the existing objects against this rule took more than %s.", ruleTimeout)
+	}
+	if f.spentHere += took; f.spentHere >= ruleNamespaceTimeout {
+		return fmt.Sprintf("%sit took more than %s there", namespaceSkipped, ruleNamespaceTimeout.Round(time.Second))
+	}
+	return message
+}
+
+const namespaceSkipped = "The rule could not be evaluated for this object, nor for the rest of its namespace: "
 
 // Skipped implements kube.Visitor. An object that could not be checked has not passed.
 func (c *checker) Skipped(namespace, name string, why error) {
 	c.dropReader()
 	for _, f := range c.rules {
-		f.add(namespace, name, fmt.Sprintf("The rule could not be evaluated for this object, nor for the rest of its namespace: %v", why))
+		f.add(namespace, name, namespaceSkipped+why.Error())
 	}
 }
 

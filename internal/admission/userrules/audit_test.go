@@ -1,6 +1,7 @@
 package userrules
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,6 +20,12 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
+type noObjects struct{ kube.Reader }
+
+func (noObjects) Get(context.Context, string, string, string) (map[string]any, bool, error) {
+	return nil, false, nil
+}
+
 // newAuditor returns the auditor of a cluster with the AdmissionRule r, and a configuration with these webhooks.
 func newAuditor(webhooks ...string) (*Auditor, *fake.Clientset) {
 	configuration := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: "quorate"}}
@@ -26,7 +33,8 @@ func newAuditor(webhooks ...string) (*Auditor, *fake.Clientset) {
 		configuration.Webhooks = append(configuration.Webhooks, admissionregistrationv1.ValidatingWebhook{Name: name})
 	}
 	client := fake.NewClientset(configuration)
-	store := &Store{Client: client, Dynamic: dynamicfake.NewSimpleDynamicClient(runtime.NewScheme(), storedRule("r", "true"))}
+	rules := dynamicfake.NewSimpleDynamicClient(runtime.NewScheme(), storedRule("r", "true"))
+	store := &Store{Client: client, Live: noObjects{}, Dynamic: rules}
 	return &Auditor{Store: store, Objects: etcdsOf{"small": {"replicas": int64(1)}}, Configuration: "quorate"}, client
 }
 
@@ -34,7 +42,7 @@ func newAuditor(webhooks ...string) (*Auditor, *fake.Clientset) {
 func enforcedEntry(operations ...string) entry {
 	e := newEntry("etcds", "false", operations...)
 	e.object.TypeMeta = metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "AdmissionRule"}
-	e.object.Status = withReplica(e, "laptop")
+	setReplica(&e.object.Status, e, "laptop")
 	return e
 }
 
@@ -51,7 +59,7 @@ func TestWebhookGetsTheRequestsThatRulesNeed(t *testing.T) {
 		{"a changed rule", []entry{enforcedEntry("UPDATE")}, "[own-rules.gate.quorate.dev [UPDATE] [etcds]]"},
 		{"the last rule is deleted", nil, "[]"},
 	} {
-		if err := a.pass(t.Context(), step.entries); err != nil {
+		if err := a.activate(t.Context(), step.entries); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
 		live, err := client.AdmissionregistrationV1().ValidatingWebhookConfigurations().Get(t.Context(), "quorate", metav1.GetOptions{})
@@ -73,7 +81,7 @@ func TestWebhookGetsTheRequestsThatRulesNeed(t *testing.T) {
 // The webhook fails closed, so rules that stay behind refuse requests during an outage.
 func TestRemovalOfTheWebhooksRulesIsRetried(t *testing.T) {
 	a, client := newAuditor(WebhookName)
-	if err := a.pass(t.Context(), []entry{enforcedEntry("DELETE")}); err != nil {
+	if err := a.activate(t.Context(), []entry{enforcedEntry("DELETE")}); err != nil {
 		t.Fatal(err)
 	}
 	client.PrependReactor("patch", "*", func(clienttesting.Action) (bool, runtime.Object, error) {
@@ -81,7 +89,7 @@ func TestRemovalOfTheWebhooksRulesIsRetried(t *testing.T) {
 	})
 	const want = "set the rules of webhook own-rules.gate.quorate.dev: timeout"
 	for attempt := range 2 {
-		if err := a.pass(t.Context(), nil); fmt.Sprint(err) != want {
+		if err := a.activate(t.Context(), nil); fmt.Sprint(err) != want {
 			t.Errorf("attempt %d: got %v, want %s", attempt, err, want)
 		}
 	}
@@ -101,17 +109,23 @@ func TestPassWritesTheStatus(t *testing.T) {
 				"quorate has no webhook own-rules.gate.quorate.dev. Run quorate doctor. " + audited},
 	} {
 		a, _ := newAuditor(tt.webhook)
-		if err := a.pass(t.Context(), []entry{enforcedEntry(tt.operation)}); err != nil {
-			t.Fatalf("%s: %v", tt.name, err)
+		e := enforcedEntry(tt.operation)
+		a.Store.entries = map[string]entry{"r": e}
+		// Both passes begin with the first version of the rule, and the second must not undo the first.
+		for i, pass := range []func(context.Context, []entry) error{a.activate, a.reportViolations} {
+			if err := pass(t.Context(), []entry{e}); err != nil {
+				t.Fatalf("%s: %v", tt.name, err)
+			}
+			stored, err := a.Store.Dynamic.Resource(Resource).Get(t.Context(), "r", metav1.GetOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			a.Store.put(stored)
+			if got := a.Store.entries["r"].object.Status.ObservedGeneration; (got == e.object.Generation) != (i == 1) {
+				t.Errorf("%s: after pass %d, the observed generation is %d", tt.name, i, got)
+			}
 		}
-		stored, err := a.Store.Dynamic.Resource(Resource).Get(t.Context(), "r", metav1.GetOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var rule v1alpha1.AdmissionRule
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(stored.Object, &rule); err != nil {
-			t.Fatal(err)
-		}
+		rule := a.Store.entries["r"].object
 		got := ""
 		for _, c := range rule.Status.Conditions {
 			got += fmt.Sprintf("%s=%s: %s ", c.Type, c.Status, c.Message)

@@ -2,13 +2,13 @@ package userrules
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -21,23 +21,28 @@ const maxMessage = 1024
 // Report keeps this replica's entry in the status of each rule up to date, until the context ends.
 func (s *Store) Report(ctx context.Context, replica string) {
 	s.repeat(ctx, "report the enforced AdmissionRules", func(ctx context.Context, entries []entry) error {
-		var errs []error
-		for _, e := range entries {
-			errs = append(errs, s.writeStatus(ctx, e.object, withReplica(e, replica)))
-		}
-		return errors.Join(errs...)
+		_, err := s.writeStatuses(ctx, entries, func(e entry, status *v1alpha1.AdmissionRuleStatus) { setReplica(status, e, replica) })
+		return err
 	})
 }
 
-func withReplica(e entry, name string) v1alpha1.AdmissionRuleStatus {
+func setReplica(status *v1alpha1.AdmissionRuleStatus, e entry, name string) {
 	own := v1alpha1.RuleReplica{Name: name, ObservedGeneration: e.object.Generation, Enforced: e.compiled.Err == nil}
 	if !own.Enforced {
 		own.Message = conditions.Cut(e.compiled.Err.Error(), maxMessage)
 	}
-	status := *e.object.Status.DeepCopy()
 	status.Replicas = append(slices.DeleteFunc(status.Replicas, func(r v1alpha1.RuleReplica) bool { return r.Name == name }), own)
 	slices.SortFunc(status.Replicas, func(a, b v1alpha1.RuleReplica) int { return strings.Compare(a.Name, b.Name) })
-	return status
+}
+
+// setObservedGeneration waits for both conditions, which are written separately.
+func setObservedGeneration(status *v1alpha1.AdmissionRuleStatus, generation int64) {
+	for _, kind := range []string{v1alpha1.ConditionReady, v1alpha1.ConditionAudited} {
+		if c := meta.FindStatusCondition(status.Conditions, kind); c == nil || c.ObservedGeneration != generation {
+			return
+		}
+	}
+	status.ObservedGeneration = generation
 }
 
 // exceptionsInForce returns them as the API server will store them, so that an unchanged status is not written again.

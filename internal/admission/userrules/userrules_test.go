@@ -108,9 +108,22 @@ func TestViolations(t *testing.T) {
 		"self.spec.replicas >= oldSelf.spec.replicas": "[" + failed + "]",
 	} {
 		var status v1alpha1.AdmissionRuleStatus
-		a.audit(t.Context(), []entry{newEntry("etcds", expression)})["r"].report(&status)
+		found, _ := a.audit(t.Context(), []entry{newEntry("etcds", expression)})
+		found["r"].report(&status)
 		if fmt.Sprint(status.Violations) != want || int(*status.TotalViolations) != len(status.Violations) {
 			t.Errorf("%s: got %+v, want %s", expression, status, want)
+		}
+	}
+}
+
+// An update that changes nothing passes such a rule, whatever the real updates did.
+func TestRuleAboutChangesClaimsNoZero(t *testing.T) {
+	store, cluster := newOneEtcd()
+	for expression, wantsCount := range map[string]bool{"self.metadata.name == oldSelf.metadata.name": false, "true": true} {
+		var status v1alpha1.AdmissionRuleStatus
+		found, _ := (&Auditor{Store: store, Objects: cluster}).audit(t.Context(), []entry{newEntry("etcds", expression, "UPDATE")})
+		if found["r"].report(&status); (status.TotalViolations != nil) != wantsCount {
+			t.Errorf("%s: got %+v", expression, status)
 		}
 	}
 }

@@ -26,6 +26,7 @@ type Metrics struct {
 	unproved  *prometheus.GaugeVec
 	failing   *prometheus.GaugeVec
 	unmerged  *prometheus.GaugeVec
+	etcd      *prometheus.GaugeVec
 	markers   *prometheus.GaugeVec
 	vanished  *prometheus.CounterVec
 	lag       *ageGauge
@@ -45,7 +46,9 @@ type vector interface {
 
 // all returns the metrics that a kind of backup sets.
 func (m *Metrics) all() []vector {
-	own := map[string][]vector{EtcdKind: {m.unmerged}, TalosKind: {m.markers}, ExternalKind: {m.certificateExpiring, m.replaced, m.endpointsOutdated}}
+	own := map[string][]vector{
+		EtcdKind: {m.unmerged, m.etcd}, TalosKind: {m.markers}, ExternalKind: {m.certificateExpiring, m.replaced, m.endpointsOutdated},
+	}
 	return append(own[m.kind], m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.failing, m.vanished,
 		m.lag, m.interval, m.gaps, m.restoreNotReady, m.retentionFailed, m.expiring, m.concurrent)
 }
@@ -72,6 +75,9 @@ func NewMetrics(registry prometheus.Registerer, kind string) (*Metrics, error) {
 		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_" + kind + "_attempts_total", Help: "Number of snapshot attempts by result: proved (taken and verified) or failed.",
 		}, append(of[:2:2], "result")),
+		etcd: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "quorate_" + kind + "_info", Help: "Always 1, with the name of the Etcd that is backed up as a label.",
+		}, append(of[:2:2], "etcd")),
 		unproved: gauge("unproved_snapshots", "Number of snapshots in the store that are untrusted because they are unsigned or were modified."),
 		failing:  gauge("failing", "1 if snapshots cannot be taken, otherwise 0."),
 		unmerged: gauge("merge_failed", "1 if the two parts of a safety snapshot cannot be merged, otherwise 0."),
@@ -150,6 +156,14 @@ func (m *Metrics) Of(namespace, name string) Series { return Series{m, namespace
 
 func (s Series) set(gauge *prometheus.GaugeVec, value float64) {
 	gauge.WithLabelValues(s.namespace, s.name).Set(value)
+}
+
+// ObserveEtcd records which Etcd an EtcdBackup is for. A backup that is recreated with the same name can be for another one.
+func (s Series) ObserveEtcd(name string) {
+	if m := s.metrics; m != nil && m.kind == EtcdKind {
+		m.etcd.DeletePartialMatch(prometheus.Labels{"namespace": s.namespace, m.kind: s.name})
+		m.etcd.WithLabelValues(s.namespace, s.name, name).Set(1)
+	}
 }
 
 func (s Series) observeCatalog(catalog *backup.Catalog, now time.Time) {

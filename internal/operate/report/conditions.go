@@ -20,6 +20,7 @@ import (
 // titles follow an object's name in the title of a condition's problem. Without an entry, the title has the condition's type.
 var titles = map[string]string{
 	v1alpha1.ConditionStalled:           "is stalled",
+	v1alpha1.ConditionRulesViolated:     "violates AdmissionRules",
 	v1alpha1.ConditionRestoreReady:      "is not ready for a restore",
 	v1alpha1.ConditionRebootRequired:    "needs a reboot",
 	v1alpha1.ConditionWrongVoters:       "has the wrong etcd voters",

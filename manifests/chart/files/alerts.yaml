@@ -116,6 +116,24 @@ groups:
       runbook: Check status.lastErrors and the Stalled condition. Their messages give the cause and how to resolve it.
       command: *etcd
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/status.md#error-codes
+  - alert: QuorateRuleViolated
+    expr: max by (namespace, rule) (quorate_admission_violations{action!="Audit"}) > 0
+    for: 60m
+    labels: {severity: warning}
+    annotations:
+      summary: Objects in namespace {{ $labels.namespace }} violate AdmissionRule {{ $labels.rule }}.
+      runbook: The rule's status.violations names the objects, and their RulesViolated condition says what to change.
+      command: kubectl describe admissionrule {{ $labels.rule }}
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/policies.md#find-the-objects-that-violate-a-rule
+  - alert: QuorateNoBackup
+    expr: max by (namespace, etcd) (quorate_etcd_quorate) unless max by (namespace, etcd) (quorate_etcdbackup_info)
+    for: 60m
+    labels: {severity: warning}
+    annotations:
+      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has no backup, so its data cannot be restored.
+      runbook: Create an EtcdBackup for the Etcd. If its data is disposable, silence this alert for it.
+      command: *etcd
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/etcd.md#schedule-backups-to-s3
   - alert: QuorateBackupFailing
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_failing or quorate_talosetcdbackup_failing or quorate_externaletcdbackup_failing) == 1
     for: 30m

@@ -96,6 +96,12 @@ func TestAdmissionRule(t *testing.T) {
 			t.Errorf("got %+v, want %+v", rule.Status, want)
 		}
 	})
+	t.Run("the owner sees the violation", func(t *testing.T) {
+		until(t, "the problem", func(context.Context) error {
+			return says(quorate(t, world.Alice, "", "status", "older", "-n", ns).Stdout, "Problem: older violates AdmissionRules")
+		})
+		must(t, alice.Get(t.Context(), key(older), older))
+	})
 	t.Run("Deny refuses every kind of request", func(t *testing.T) {
 		eventuallyJudged(t, refusing, label(older))
 		refusedBy(t, alice.Create(t.Context(), etcd(ns, "new", 3)), refusing)

@@ -102,8 +102,12 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	}
 	must(t, json.Unmarshal(p.chartFile("dashboard.json"), &dashboard))
 	for _, panel := range dashboard.Panels {
-		if query := panel.Targets[0].Expr; !strings.Contains(query, "(etcd_") { // The suite realnodes checks etcd's own metrics.
-			s.finds(strings.ReplaceAll(query, "$namespace", p.ns), 1)
+		switch query := strings.ReplaceAll(panel.Targets[0].Expr, "$namespace", p.ns); {
+		case strings.Contains(query, "(etcd_"): // The suite realnodes checks etcd's own metrics.
+		case strings.Contains(query, "quorate_admission_"): // These depend on the other tests, so the query only has to be valid.
+			s.finds("count("+query+") or vector(0)", 1)
+		default:
+			s.finds(query, 1)
 		}
 	}
 	s.fires()
@@ -138,16 +142,16 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	ca.age = 24 * time.Hour // Its certificates have an hour left.
 	secured.renew(ca)
 	secured.create(1, overTLS)
-	s.fires("CertificateExpiring")
+	s.fires("CertificateExpiring", "NoBackup")
 	secured.told(v1alpha1.EventCertificateExpiring)
 	ca.age = 0
 	secured.renew(ca)
-	s.fires()
+	s.fires("NoBackup")
 
 	s.cut.Store(true)
 	s.fires("ManagerDown", "WebhookDown")
 	s.cut.Store(false)
-	s.fires()
+	s.fires("NoBackup")
 	// The other alerts need a Talos cluster or a long time, so promtool evaluates them on recorded series.
 	if out, err := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(binary), "promtool"), "test", "rules", "testdata/alerts.yaml").CombinedOutput(); err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
@@ -157,7 +161,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 		"BackupLate", "RecordingBehind", "RecordingGap", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished",
 		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections", "VolumeSpaceLow", "DataDisputed", "DataOverwritten", "MergeFailed", "TalosWrongVoters",
 		"RetentionFailed", "SnapshotsExpiring", "ExternalCertificateExpiring", "ExternalClusterReplaced", "ExternalEndpointsOutdated",
-		"NoLeader", "ConcurrentHistory", "BackupCommandDown", "BackupCommandRestarting", "ProtectionSkipped",
+		"NoLeader", "ConcurrentHistory", "BackupCommandDown", "BackupCommandRestarting", "ProtectionSkipped", "RuleViolated",
 	} {
 		s.fired[name] = true
 	}

@@ -149,6 +149,9 @@ func assemble(o Options, out outside) (*replica, error) {
 		return r, nil
 	}
 	r.audit = &userrules.Auditor{Store: r.rules, Objects: live, Configuration: o.Configuration, Namespace: o.Namespace, WatchNamespaces: o.WatchNamespaces}
+	if r.audit.Metrics, err = userrules.NewMetrics(out.registry); err != nil {
+		return nil, err
+	}
 	if r.drift, err = newDriftWatch(o, out.client, out.extensions, metrics); err != nil {
 		return nil, err
 	}

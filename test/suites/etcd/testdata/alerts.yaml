@@ -210,3 +210,19 @@ tests:
     eval_time: 40m
     exp_samples: [{labels: '{etcd="orders"}', value: 1}]
   - {expr: 'ALERTS{alertname="QuorateProtectionSkipped"}', eval_time: 62m, exp_samples: []}
+# An Audit rule raises no alert. Of two Etcds without a backup, one gets a backup in time.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_admission_violations{namespace="shop", rule="baseline", action="Warn"}', values: 2x70 stale}
+  - {series: 'quorate_admission_violations{namespace="shop", rule="trial", action="Audit"}', values: 2x80}
+  - {series: 'quorate_etcd_quorate{namespace="shop", etcd="orders"}', values: 1x80}
+  - {series: 'quorate_etcd_quorate{namespace="shop", etcd="carts"}', values: 1x80}
+  - {series: 'quorate_etcdbackup_info{namespace="shop", etcd="orders", etcdbackup="hourly"}', values: _x30 1x50}
+  - {series: 'quorate_etcdbackup_info{namespace="shop", etcd="carts", etcdbackup="daily"}', values: _x70 1x10}
+  promql_expr_test:
+  - expr: count by (alertname, rule, etcd) (ALERTS{alertstate="firing", namespace="shop"})
+    eval_time: 65m
+    exp_samples:
+    - {labels: '{alertname="QuorateRuleViolated", rule="baseline"}', value: 1}
+    - {labels: '{alertname="QuorateNoBackup", etcd="carts"}', value: 1}
+  - {expr: 'ALERTS{namespace="shop"}', eval_time: 75m, exp_samples: []}
