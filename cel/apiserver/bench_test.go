@@ -104,7 +104,8 @@ func byStock(ctx context.Context, t testing.TB, crd *apiextensionsv1.CustomResou
 // byPolicy evaluates the policy's conditions alone: no matching, no messages.
 func byPolicy(ctx context.Context, t testing.TB, c *cel.Catalogue, r *cel.Request) func() {
 	t.Helper()
-	policies, _, err := generate.Policies(c, "controller")
+	// The policy of Quorate's own group would skip one of the three rules, whose fields are unchanged.
+	policies, _, err := generate.Policies(&cel.Catalogue{Group: "example.com", Rules: c.Rules}, "controller")
 	if err != nil || len(policies) != 1 {
 		t.Fatalf("%d policies: %v", len(policies), err)
 	}

@@ -51,19 +51,35 @@ const differsBeyondProtection = `[object, oldObject].exists(o, ` +
 
 // updateClauses returns expressions of which one is true if the rule could refuse an update.
 func updateClauses(r *cel.Rule) (clauses []string, _ error) {
-	if _, err := expr.Parse(r.Expression); err != nil {
+	fields, err := decidingFields(r)
+	if err != nil {
 		return nil, err
 	}
-	// Such a rule refuses an object that is invalid already, whatever the update changes. Only
-	// a CRD rule on a node that is unchanged lets it pass.
-	if !r.Mentions(expr.OldSelf) && (!r.In(cel.LayerCRD) || r.Path == "") {
+	if refusesUnchanged(r) {
 		for _, resource := range r.AppliesTo() {
 			clauses = append(clauses, fmt.Sprintf("request.resource.resource == %q", resource))
 		}
 		return clauses, nil
 	}
+	for _, field := range fields {
+		clauses = append(clauses, differs(field))
+	}
+	return clauses, nil
+}
+
+// refusesUnchanged reports whether the rule refuses an object that is invalid already, whatever the update changes. Of the rules
+// that do not read oldSelf, only a CRD rule on a node that is unchanged lets it pass.
+func refusesUnchanged(r *cel.Rule) bool {
+	return !r.Mentions(expr.OldSelf) && (!r.In(cel.LayerCRD) || r.Path == "")
+}
+
+// decidingFields returns the paths of the new object that decide the rule's verdict on an update.
+func decidingFields(r *cel.Rule) (fields [][]string, _ error) {
+	if _, err := expr.Parse(r.Expression); err != nil {
+		return nil, err
+	}
 	if r.Path != "" {
-		return []string{differs(strings.Split(r.Path, "."))}, nil
+		return [][]string{strings.Split(r.Path, ".")}, nil
 	}
 	expressions := r.DecidingExpressions()
 	for _, read := range r.Live {
@@ -78,11 +94,11 @@ func updateClauses(r *cel.Rule) (clauses []string, _ error) {
 		}
 		for _, e := range ast.MatchDescendants(ast.NavigateAST(parsed), ast.KindMatcher(ast.IdentKind)) {
 			if strings.TrimPrefix(e.AsIdent(), ".") == expr.Self && !isOnlyForCreation(e) {
-				clauses = append(clauses, differs(selected(e)))
+				fields = append(fields, selected(e))
 			}
 		}
 	}
-	return clauses, nil
+	return fields, nil
 }
 
 // isOnlyForCreation reports whether an expression is a part of one that oldSelf == null && precedes, and so decides no update.

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/resources"
 )
@@ -43,6 +44,9 @@ func Policies(c *cel.Catalogue, controller string) ([]*admissionregistrationv1.V
 			continue
 		}
 		clause, err := newClause(r)
+		if err == nil && c.Group == v1alpha1.Group {
+			clause.unchanged, err = unchangedVariables(r)
+		}
 		if err == nil && clause.exempt && controller == "" {
 			err = errors.New("the rule exempts the controller, but no controller user name is set")
 		}

@@ -39,6 +39,8 @@ type clause struct {
 	usesOld             bool
 	// named are the rule's own variables, as the policy has them.
 	named []admissionregistrationv1.Variable
+	// unchanged are variables that together say that the rule need not be evaluated. There may be none.
+	unchanged []admissionregistrationv1.Variable
 }
 
 func newClause(r *cel.Rule) (clause, error) {
@@ -116,9 +118,9 @@ func (c clause) policy(resource string) string {
 
 func (c clause) validation(operations []cel.Operation, subresources []string) admissionregistrationv1.Validation {
 	return admissionregistrationv1.Validation{
-		Expression:        c.guarded(operations, subresources),
+		Expression:        c.unlessUnchanged("true", c.guarded(operations, subresources)),
 		Message:           strings.TrimSpace(c.rule.Message),
-		MessageExpression: c.message,
+		MessageExpression: c.unlessUnchanged("''", c.message),
 		Reason:            new(c.reason()),
 	}
 }
@@ -181,13 +183,13 @@ func narrower[T ~string](variable string, matched, wanted []T) []string {
 
 func (c clause) variables() []admissionregistrationv1.Variable {
 	if c.node.root() {
-		return c.named
+		return slices.Concat(c.unchanged, c.named)
 	}
 	out := []admissionregistrationv1.Variable{c.node.variable("object")}
 	if c.usesOld {
 		out = append(out, c.node.variable("oldObject"))
 	}
-	return append(out, c.named...)
+	return slices.Concat(c.unchanged, out, c.named)
 }
 
 // nodeNames says what a schema node is called in a policy: object and oldObject

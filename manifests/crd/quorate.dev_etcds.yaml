@@ -3142,7 +3142,7 @@ spec:
             PVCs, and recreate it with this ID. (adopt-set-at-creation)'
           reason: FieldValueForbidden
           rule: |-
-            !(has(self.spec.storage) && has(self.spec.storage.adoptClusterID))
+            !self.spec.?storage.?adoptClusterID.hasValue()
             || has(oldSelf.spec.storage) && has(oldSelf.spec.storage.adoptClusterID)
               && self.spec.storage.adoptClusterID == oldSelf.spec.storage.adoptClusterID
         - fieldPath: .spec.etcd
@@ -3150,8 +3150,8 @@ spec:
             and Quorate would lose its access. To turn authentication off, set auth.disabled
             to true and wait for condition Ready first. (auth-disabled-first)'
           reason: FieldValueForbidden
-          rule: self.spec.?etcd.?auth.hasValue() || !oldSelf.spec.?etcd.?auth.hasValue()
-            || !oldSelf.?status.?authenticationEnabled.orValue(false)
+          rule: '!oldSelf.spec.?etcd.?auth.hasValue() || self.spec.?etcd.?auth.hasValue()
+            || !oldSelf.?status.?authenticationEnabled.orValue(false)'
         - fieldPath: .spec.etcd
           message: Adding or changing bootstrap members, or replacing all client endpoints,
             is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
@@ -3170,7 +3170,7 @@ spec:
           reason: FieldValueForbidden
           rule: |-
             // Refuse if both specs name an existing cluster,
-            !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+            !(oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
               && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
               // and the Etcd is still joining,
               && has(oldSelf.status) && has(oldSelf.status.conditions)
@@ -3194,7 +3194,7 @@ spec:
           reason: FieldValueForbidden
           rule: |-
             // Refuse if the new spec names an existing cluster,
-            !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+            !(self.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
               // and bootstrap members are being removed,
               && has(oldSelf.status) && has(oldSelf.status.conditions)
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
@@ -3222,7 +3222,7 @@ spec:
           reason: FieldValueForbidden
           rule: |-
             // Refuse if both specs name an existing cluster,
-            !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+            !(oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
               && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
               // and the Etcd is scaling,
               && has(oldSelf.status) && has(oldSelf.status.conditions)
@@ -3237,8 +3237,8 @@ spec:
             instead. (bootstrap-set-at-creation)'
           reason: FieldValueForbidden
           rule: |-
-            !(!(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))
-              && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+            !(self.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
+              && !oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
               && !self.spec.etcd.bootstrapWithExistingCluster.members.all(m,
                 has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
                 && oldSelf.status.bootstrapWithExistingClusterMembers.exists(j, j.name == m.name)))
@@ -3253,7 +3253,7 @@ spec:
               ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
           reason: FieldValueForbidden
           rule: |-
-            !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+            !(oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
               && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster))
               && has(oldSelf.status) && has(oldSelf.status.conditions)
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
@@ -3264,7 +3264,7 @@ spec:
             client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
           reason: FieldValueForbidden
           rule: |-
-            !oldSelf.?status.?clusterID.hasValue() || !oldSelf.spec.?etcd.?clientTLS.hasValue() || self.spec.?etcd.?clientTLS.hasValue()
+            !oldSelf.spec.?etcd.?clientTLS.hasValue() || self.spec.?etcd.?clientTLS.hasValue() || !oldSelf.?status.?clusterID.hasValue()
             // Client TLS is turned off. A spec that names no TLS has it if the members use TLS between each other.
             || (self.spec.?etcd.?tls.hasValue() ? !self.spec.etcd.tls.?clients.orValue(true)
               : self.spec.?etcd.?peerTLS.hasValue() || !(has(oldSelf.status.peerTLS) && oldSelf.status.peerTLS in ['Switching', 'Enabled']))
@@ -3284,7 +3284,7 @@ spec:
           reason: FieldValueForbidden
           rule: |-
             !(self.spec.replicas != oldSelf.spec.replicas
-              && has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+              && oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
               && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
                 && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.all(o,
                   self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))))
@@ -3293,15 +3293,14 @@ spec:
             which each member is registered. Instead, create a new Etcd with the new
             port that joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)'
           reason: FieldValueForbidden
-          rule: |-
-            !(has(oldSelf.status) && has(oldSelf.status.clusterID)
-              && (has(oldSelf.spec.etcd) ? oldSelf.spec.etcd.peerPort : 2380) != (has(self.spec.etcd) ? self.spec.etcd.peerPort : 2380))
+          rule: self.spec.?etcd.?peerPort.orValue(2380) == oldSelf.spec.?etcd.?peerPort.orValue(2380)
+            || !oldSelf.?status.?clusterID.hasValue()
         - fieldPath: .spec.etcd
           message: 'Removing peerTLS is refused: Quorate would issue the peer certificate,
             but the running members do not trust its CA. Keep peerTLS. (peer-tls-issuer-immutable)'
           reason: FieldValueForbidden
           rule: |-
-            !oldSelf.?status.?clusterID.hasValue() || !oldSelf.spec.?etcd.?peerTLS.hasValue() || self.spec.?etcd.?peerTLS.hasValue()
+            !oldSelf.spec.?etcd.?peerTLS.hasValue() || self.spec.?etcd.?peerTLS.hasValue() || !oldSelf.?status.?clusterID.hasValue()
             // No member relies on the certificate yet, or peer-tls-kept decides.
             || has(oldSelf.status.peerTLS) && oldSelf.status.peerTLS in ['Disabled', 'Preparing']
             || (self.spec.?etcd.?tls.hasValue() ? !self.spec.etcd.tls.?peers.orValue(true) : self.spec.?etcd.?clientTLS.hasValue())
@@ -3313,12 +3312,12 @@ spec:
             (peer-tls-kept)'
           reason: FieldValueForbidden
           rule: |-
-            !oldSelf.?status.?clusterID.hasValue()
             // The new spec asks for it, or names no TLS. The old one did the same.
-            || self.spec.?etcd.?peerTLS.hasValue()
+            self.spec.?etcd.?peerTLS.hasValue()
             || (self.spec.?etcd.?tls.hasValue() ? self.spec.etcd.tls.?peers.orValue(true) : !self.spec.?etcd.?clientTLS.hasValue())
             || !oldSelf.spec.?etcd.?peerTLS.hasValue()
               && (oldSelf.spec.?etcd.?tls.hasValue() ? !oldSelf.spec.etcd.tls.?peers.orValue(true) : oldSelf.spec.?etcd.?clientTLS.hasValue())
+            || !oldSelf.?status.?clusterID.hasValue()
             // The members do not use it. Earlier releases did not record that, and gave a spec that names no TLS none.
             || (has(oldSelf.status.peerTLS) ? oldSelf.status.peerTLS in ['Disabled', 'Preparing']
               : !oldSelf.spec.?etcd.?peerTLS.hasValue() && !oldSelf.spec.?etcd.?tls.hasValue())
@@ -3436,11 +3435,11 @@ spec:
                 : [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]6[.]([0-9]|10)$'))[0].version, '3.6.11 or a later 3.6']))[0]
           reason: FieldValueForbidden
           rule: |-
-            // Allow it if no member is known,
-            !has(oldSelf.status) || !has(oldSelf.status.members)
-            // or the version, or else the image, stays the same,
-            || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
+            // Allow it if the version, or else the image, stays the same,
+            [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
+              // or no member is known,
+              || !oldSelf.?status.?members.hasValue()
               // or no member is too old for the requested minor version.
               || !oldSelf.status.members.exists(m, has(m.version)
                 && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
@@ -3455,9 +3454,9 @@ spec:
               oldSelf.status.clusterVersion.find('^3[.][0-9]+'), int(oldSelf.status.clusterVersion.split('.')[1]) - 1])
           reason: FieldValueForbidden
           rule: |-
-            !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
-            || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
+            [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
+              || !oldSelf.?status.?clusterVersion.hasValue()
               || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
                 int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
         - fieldPath: .spec.etcd
@@ -3476,7 +3475,7 @@ spec:
           reason: FieldValueInvalid
           rule: |-
             // Only a spec with both fields is judged.
-            !has(self.spec.etcd) || !has(self.spec.etcd.version) || !has(self.spec.etcd.image)
+            !self.spec.?etcd.?image.hasValue() || !has(self.spec.etcd.version)
             // If the image stays, the version must stay too, or be that of a member, if any reports one.
             || (self.spec.etcd.image in [?oldSelf.spec.?etcd.?image]
               ? self.spec.etcd.version in [?oldSelf.spec.?etcd.?version]
@@ -3500,9 +3499,9 @@ spec:
               : '3.%d.0 or later'.format([int(oldSelf.status.clusterVersion.split('.')[1]) + 1])])
           reason: FieldValueForbidden
           rule: |-
-            !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
-            || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
+            [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
+              || !oldSelf.?status.?clusterVersion.hasValue()
               || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
                 int(release.split('.')[1]) <= int(oldSelf.status.clusterVersion.split('.')[1]) + 1))
         - fieldPath: .spec.replicas

@@ -39,6 +39,7 @@ spec:
         oldObject.metadata.name, request.namespace, oldObject.metadata.name])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_metadata_finalizers ? true :
       request.operation != 'UPDATE' || (
       !(oldObject.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/etcd')
         && !object.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/etcd')
@@ -50,6 +51,7 @@ spec:
       when the Etcd is deleted. (etcd-finalizer-held)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_metadata_annotations ? true :
       request.operation != 'CREATE' && request.operation != 'UPDATE' || (
       object.metadata.?annotations[?'quorate.dev/skip-restart-check'] != optional.of('true')
       || oldObject != null && oldObject.metadata.?annotations[?'quorate.dev/skip-restart-check'] == optional.of('true')
@@ -60,6 +62,13 @@ spec:
       Ask an administrator to grant the verb, for instance with the ClusterRole quorate-override.
       (restart-check-needs-override)'
     reason: Forbidden
+  variables:
+  - expression: object != null && oldObject != null && object.?metadata.?finalizers
+      == oldObject.?metadata.?finalizers
+    name: unchanged_metadata_finalizers
+  - expression: object != null && oldObject != null && object.?metadata.?annotations
+      == oldObject.?metadata.?annotations
+    name: unchanged_metadata_annotations
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -32,8 +32,9 @@ spec:
       join an existing cluster. Remove one of the two fields. (adopt-or-bootstrap)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_storage ? true :
       oldObject == null || (
-      !(has(object.spec.storage) && has(object.spec.storage.adoptClusterID))
+      !object.spec.?storage.?adoptClusterID.hasValue()
       || has(oldObject.spec.storage) && has(oldObject.spec.storage.adoptClusterID)
         && object.spec.storage.adoptClusterID == oldObject.spec.storage.adoptClusterID
       )
@@ -42,14 +43,16 @@ spec:
       it with this ID. (adopt-set-at-creation)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      object.spec.?etcd.?auth.hasValue() || !oldObject.spec.?etcd.?auth.hasValue() || !oldObject.?status.?authenticationEnabled.orValue(false)
+      !oldObject.spec.?etcd.?auth.hasValue() || object.spec.?etcd.?auth.hasValue() || !oldObject.?status.?authenticationEnabled.orValue(false)
       )
     message: 'Removing spec.etcd.auth is refused: authentication is enabled, and Quorate
       would lose its access. To turn authentication off, set auth.disabled to true
       and wait for condition Ready first. (auth-disabled-first)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcd == null || (
       !has(variables.specEtcd.auth) || has(variables.specEtcd.auth.rootPasswordSecretRef)
       || (has(variables.specEtcd.clientTLS) || (has(variables.specEtcd.tls) ? variables.specEtcd.tls.?clients.orValue(true) : !has(variables.specEtcd.peerTLS)))
@@ -60,9 +63,10 @@ spec:
       or set tls and leave clientCertificates at Required. (auth-needs-password-or-tls)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
       // Refuse if both specs name an existing cluster,
-      !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
+      !(oldObject.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
         && has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
         // and the Etcd is still joining,
         && has(oldObject.status) && has(oldObject.status.conditions)
@@ -78,6 +82,7 @@ spec:
       is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
       is True, then try again. (bootstrap-frozen-until-joined)
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       // Name the first member that is new or changed.
       object.spec.etcd.bootstrapWithExistingCluster.members.exists(m,
         !oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))
@@ -90,6 +95,7 @@ spec:
         oldObject.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0]])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcdBootstrapWithExistingCluster == null || (
       variables.specEtcdBootstrapWithExistingCluster.members.all(m, variables.specEtcdBootstrapWithExistingCluster.members.exists_one(n, n.name == m.name))
       ) ? true : variables.specEtcdBootstrapWithExistingCluster == variables.oldSpecEtcdBootstrapWithExistingCluster
@@ -98,9 +104,10 @@ spec:
       (bootstrap-names-unique)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
       // Refuse if the new spec names an existing cluster,
-      !(has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
+      !(object.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
         // and bootstrap members are being removed,
         && has(oldObject.status) && has(oldObject.status.conditions)
         && oldObject.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
@@ -117,6 +124,7 @@ spec:
       is in progress. Wait until condition ScaleOperationInProgress is False. A removed
       member can rejoin only as a new member. (bootstrap-readd-blocked)
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       'Adding back bootstrap member %s is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)'.format([
         oldObject.status.bootstrapWithExistingClusterMembers.filter(j,
           object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
@@ -124,9 +132,10 @@ spec:
             && oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o.name == j.name)))[0].name])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
       // Refuse if both specs name an existing cluster,
-      !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
+      !(oldObject.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
         && has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
         // and the Etcd is scaling,
         && has(oldObject.status) && has(oldObject.status.conditions)
@@ -139,6 +148,7 @@ spec:
     message: Removing bootstrap members is refused while the cluster is scaling. Wait
       until condition ScaleOperationInProgress is False, then remove them again. (bootstrap-removal-blocked)
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       'Removing bootstrap member %s is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then remove it again%s. (bootstrap-removal-blocked)'.format([
         // The first missing name, and the operation.
         oldObject.spec.etcd.bootstrapWithExistingCluster.members.filter(o,
@@ -149,9 +159,10 @@ spec:
         ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !(!(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster))
-        && has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
+      !(object.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
+        && !oldObject.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
         && !object.spec.etcd.bootstrapWithExistingCluster.members.all(m,
           has(oldObject.status) && has(oldObject.status.bootstrapWithExistingClusterMembers)
           && oldObject.status.bootstrapWithExistingClusterMembers.exists(j, j.name == m.name)))
@@ -161,8 +172,9 @@ spec:
       (bootstrap-set-at-creation)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
+      !(oldObject.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
         && !(has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster))
         && has(oldObject.status) && has(oldObject.status.conditions)
         && oldObject.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
@@ -172,14 +184,16 @@ spec:
       scaling. Wait until condition ScaleOperationInProgress is False, then unset
       it again. (bootstrap-unset-blocked)
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       'Unsetting bootstrapWithExistingCluster is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again%s. (bootstrap-unset-blocked)'.format([
         oldObject.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
         has(oldObject.status.scaleOperation) && oldObject.status.scaleOperation.type == 'ScalingOut' && oldObject.status.scaleOperation.from == 0
         ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !oldObject.?status.?clusterID.hasValue() || !oldObject.spec.?etcd.?clientTLS.hasValue() || object.spec.?etcd.?clientTLS.hasValue()
+      !oldObject.spec.?etcd.?clientTLS.hasValue() || object.spec.?etcd.?clientTLS.hasValue() || !oldObject.?status.?clusterID.hasValue()
       // Client TLS is turned off. A spec that names no TLS has it if the members use TLS between each other.
       || (object.spec.?etcd.?tls.hasValue() ? !object.spec.etcd.tls.?clients.orValue(true)
         : object.spec.?etcd.?peerTLS.hasValue() || !(has(oldObject.status.peerTLS) && oldObject.status.peerTLS in ['Switching', 'Enabled']))
@@ -190,6 +204,7 @@ spec:
       TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       !variables.clients_authenticated__admitsAnyClient[0] || variables.clients_authenticated__mayBeOpen || oldObject != null && variables.clients_authenticated__admitsAnyClient[1]
       )
@@ -199,6 +214,7 @@ spec:
       (clients-authenticated)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
       object.spec.?etcd.?tls.hasValue() || (variables.clients_switch_on_purpose__protocols[0].issuesClientTLS
         // The default begins to apply when tls or peerTLS is removed, and ends when peerTLS is added.
@@ -210,6 +226,7 @@ spec:
       to {}. For plain HTTP, set spec.etcd.tls.clients to false. (clients-switch-on-purpose)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcdAutoCompaction == null || (
       !has(variables.specEtcdAutoCompaction.retention) ? variables.specEtcdAutoCompaction.mode == 'Never'
       : variables.specEtcdAutoCompaction.mode == 'Periodic' && variables.specEtcdAutoCompaction.retention.matches('^[1-9][0-9]{0,5}[smh]$')
@@ -231,6 +248,7 @@ spec:
         object.metadata.name, object.metadata.name.size() > 52 ? ' (%d characters)'.format([object.metadata.name.size()]) : ''])
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       !object.spec.?etcd.?auth.hasValue() || oldObject != null && oldObject.spec.?etcd == object.spec.?etcd
       || variables.logins_need_client_tls__hasDefaultTLS || has(object.spec.etcd.tls) || has(object.spec.etcd.clientTLS) || has(object.spec.etcd.peerTLS)
@@ -241,6 +259,7 @@ spec:
       and give every user the login Password. (logins-need-client-tls)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_pod ? true :
       request.?subResource.orValue('') != '' || (
       ['resources', 'agentResources'].all(field, [?variables.specPod[?field].?limits.?memory].all(limit,
         limit in [?variables.oldSpecPod[?field].?limits.?memory] || !quantity(string(limit)).isLessThan(quantity('16Mi'))))
@@ -250,6 +269,7 @@ spec:
       512m is half a byte. (memory-limit-too-low)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcd == null || (
       !has(variables.specEtcd.metricsPort) || variables.specEtcd.metricsPort != variables.specEtcd.clientPort && variables.specEtcd.metricsPort != variables.specEtcd.peerPort && variables.specEtcd.metricsPort != 8081
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
@@ -257,9 +277,10 @@ spec:
       Use another port, such as 2381. (metrics-port-distinct)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_replicas && variables.unchanged_spec_etcd ? true :
       oldObject == null || (
       !(object.spec.replicas != oldObject.spec.replicas
-        && has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
+        && oldObject.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
         && !(has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
           && oldObject.spec.etcd.bootstrapWithExistingCluster.members.all(o,
             object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))))
@@ -268,6 +289,7 @@ spec:
       these operations must run one at a time. Apply one change, wait until condition
       ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'
     messageExpression: |-
+      variables.unchanged_spec_replicas && variables.unchanged_spec_etcd ? '' :
       'Changing replicas from %d to %d and removing %s in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'.format([
         oldObject.spec.replicas, object.spec.replicas,
         has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
@@ -276,6 +298,7 @@ spec:
         : 'all bootstrap members'])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_networkPolicy && variables.unchanged_spec_etcd && variables.unchanged_spec_service ? true :
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
       variables.open_etcd_exposed__mayBeOpen
       || !(variables.open_etcd_exposed__hasOpenClientPort && variables.open_etcd_exposed__exposesService)
@@ -287,17 +310,20 @@ spec:
       to true. (open-etcd-exposed)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options) || variables.option_supported__unsupported == []
       )
     message: 'An option is refused: Quorate sets it, it can lose data, or it is not
       a supported etcd option. Use a name from docs/etcd/options.md. (option-supported)'
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       'The option %s %s (option-supported)'.format([variables.option_supported__firstUnsupported, variables.option_supported__isReserved
         ? 'is refused: Quorate sets it from the spec, or it can lose data. Remove it, and use the field of spec.etcd if there is one.'
         : 'is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-.'])
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options)
       || variables.option_value__hasValidIntegers && variables.option_value__hasValidDurations && variables.option_value__hasValidBooleans && variables.option_value__hasValidOthers
@@ -308,17 +334,18 @@ spec:
       (option-value)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !(has(oldObject.status) && has(oldObject.status.clusterID)
-        && (has(oldObject.spec.etcd) ? oldObject.spec.etcd.peerPort : 2380) != (has(object.spec.etcd) ? object.spec.etcd.peerPort : 2380))
+      object.spec.?etcd.?peerPort.orValue(2380) == oldObject.spec.?etcd.?peerPort.orValue(2380) || !oldObject.?status.?clusterID.hasValue()
       )
     message: 'Changing peerPort is refused: it is part of the peer URL under which
       each member is registered. Instead, create a new Etcd with the new port that
       joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !oldObject.?status.?clusterID.hasValue() || !oldObject.spec.?etcd.?peerTLS.hasValue() || object.spec.?etcd.?peerTLS.hasValue()
+      !oldObject.spec.?etcd.?peerTLS.hasValue() || object.spec.?etcd.?peerTLS.hasValue() || !oldObject.?status.?clusterID.hasValue()
       // No member relies on the certificate yet, or peer-tls-kept decides.
       || has(oldObject.status.peerTLS) && oldObject.status.peerTLS in ['Disabled', 'Preparing']
       || (object.spec.?etcd.?tls.hasValue() ? !object.spec.etcd.tls.?peers.orValue(true) : object.spec.?etcd.?clientTLS.hasValue())
@@ -328,13 +355,14 @@ spec:
       but the running members do not trust its CA. Keep peerTLS. (peer-tls-issuer-immutable)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !oldObject.?status.?clusterID.hasValue()
       // The new spec asks for it, or names no TLS. The old one did the same.
-      || object.spec.?etcd.?peerTLS.hasValue()
+      object.spec.?etcd.?peerTLS.hasValue()
       || (object.spec.?etcd.?tls.hasValue() ? object.spec.etcd.tls.?peers.orValue(true) : !object.spec.?etcd.?clientTLS.hasValue())
       || !oldObject.spec.?etcd.?peerTLS.hasValue()
         && (oldObject.spec.?etcd.?tls.hasValue() ? !oldObject.spec.etcd.tls.?peers.orValue(true) : oldObject.spec.?etcd.?clientTLS.hasValue())
+      || !oldObject.?status.?clusterID.hasValue()
       // The members do not use it. Earlier releases did not record that, and gave a spec that names no TLS none.
       || (has(oldObject.status.peerTLS) ? oldObject.status.peerTLS in ['Disabled', 'Preparing']
         : !oldObject.spec.?etcd.?peerTLS.hasValue() && !oldObject.spec.?etcd.?tls.hasValue())
@@ -344,6 +372,7 @@ spec:
       Quorate''s peer certificate, set tls.clients to false. (peer-tls-kept)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       !object.spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
       || oldObject.?spec.?etcd.?additionalAdvertisePeerURLs.hasValue()
@@ -367,6 +396,7 @@ spec:
       (peer-urls-for-every-member)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       oldObject != null && object.spec.?etcd.?additionalAdvertisePeerURLs == oldObject.spec.?etcd.?additionalAdvertisePeerURLs
       || object.spec.?etcd.?additionalAdvertisePeerURLs.orValue([]).all(m, m.memberName.matches('^' + request.name + '-[0-8]$'))
@@ -375,6 +405,7 @@ spec:
       of the pod, such as orders-0 for the Etcd orders. (peer-urls-name-members)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcd == null || (
       !has(variables.specEtcd.additionalAdvertisePeerURLs)
       || (has(variables.specEtcd.peerTLS) || (has(variables.specEtcd.tls) ? variables.specEtcd.tls.?peers.orValue(true) : !has(variables.specEtcd.clientTLS)))
@@ -385,6 +416,7 @@ spec:
       and write each URL as https://host:port in lower case. (peer-urls-need-tls)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
       has(oldObject.metadata.deletionTimestamp) || !variables.peer_urls_still_needed__isShared || variables.peer_urls_still_needed__keepsField && variables.peer_urls_still_needed__keepsAdvertisedURLs
       )
@@ -394,6 +426,7 @@ spec:
       is gone. Until then, you can add URLs. (peer-urls-still-needed)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       variables.peers_authenticated__hasPeerTLS[0] || variables.peers_authenticated__mayBeOpen
       || oldObject != null && !variables.peers_authenticated__hasPeerTLS[1]
@@ -405,6 +438,7 @@ spec:
       true. (peers-authenticated)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       request.?subResource.orValue('') != '' || (
       variables.specEtcd.?clientPort == variables.oldSpecEtcd.?clientPort && variables.specEtcd.?peerPort == variables.oldSpecEtcd.?peerPort
       || [?variables.specEtcd.?clientPort].all(client, [?variables.specEtcd.?peerPort].all(peer, client != peer && !(8081 in [client, peer])))
@@ -424,6 +458,7 @@ spec:
       spec.storage.size to four times the quota, or lower the quota. (quota-fits-volume)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcd == null || (
       !has(variables.specEtcd.quota) || !has(variables.specEtcd.quotaBackendBytes)
         && !quantity(string(variables.specEtcd.quota)).isLessThan(quantity('64Mi'))
@@ -434,6 +469,7 @@ spec:
       (quota-in-range)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_pod ? true :
       request.?subResource.orValue('') != '' || (
       ['resources', 'agentResources'].all(field, variables.specPod[?field] == variables.oldSpecPod[?field]
         || ['cpu', 'memory'].all(name, [?variables.specPod[?field].?requests[?name]].all(wanted, [?variables.specPod[?field].?limits[?name]].all(limit,
@@ -453,6 +489,7 @@ spec:
       one of these fields. (restore-from-alone)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
       !object.spec.?etcd.?restoreFrom.hasValue()
       || oldObject.spec.?etcd.?restoreFrom.hasValue()
@@ -465,6 +502,7 @@ spec:
       is set. (restore-from-at-creation)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcdRestoreFromObjectStore == null || (
       !has(variables.specEtcdRestoreFromObjectStore.provider) || variables.specEtcdRestoreFromObjectStore.provider != 'Azure' || has(variables.specEtcdRestoreFromObjectStore.endpoint)
       ) ? true : variables.specEtcdRestoreFromObjectStore == variables.oldSpecEtcdRestoreFromObjectStore
@@ -473,6 +511,7 @@ spec:
       (restore-from-azure-endpoint)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcdRestoreFrom == null || (
       has(variables.specEtcdRestoreFrom.target)
         ? !has(variables.specEtcdRestoreFrom.snapshot) && [has(variables.specEtcdRestoreFrom.target.time), has(variables.specEtcdRestoreFrom.target.revision), has(variables.specEtcdRestoreFrom.target.latest) && variables.specEtcdRestoreFrom.target.latest].exists_one(set, set)
@@ -483,6 +522,7 @@ spec:
       To start from a certain snapshot, set target.baseSnapshot. (restore-from-source)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_replicas ? true :
       oldObject == null || (
       // Refuse fewer replicas, other than 0,
       !(object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
@@ -500,6 +540,7 @@ spec:
       are being removed. Wait until condition ScaleOperationInProgress is False, then
       scale in again. (scale-in-blocked)
     messageExpression: |-
+      variables.unchanged_spec_replicas ? '' :
       'Scaling in from %d to %d replicas is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again%s. (scale-in-blocked)'.format([
         oldObject.spec.replicas, object.spec.replicas,
         oldObject.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
@@ -508,6 +549,7 @@ spec:
         : '. If the scale-out is Stalled, you can cancel it by scaling back to exactly %d'.format([oldObject.status.scaleOperation.from])])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_replicas ? true :
       oldObject == null || (
       !(oldObject.spec.replicas > 0 && object.spec.replicas > oldObject.spec.replicas
         && has(oldObject.status) && has(oldObject.status.conditions)
@@ -517,11 +559,13 @@ spec:
     message: Scaling out is refused while members are being removed. Wait until condition
       ScaleOperationInProgress is False, then scale out again. (scale-out-blocked)
     messageExpression: |-
+      variables.unchanged_spec_replicas ? '' :
       'Scaling out from %d to %d replicas is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then scale out again. (scale-out-blocked)'.format([
         oldObject.spec.replicas, object.spec.replicas,
         oldObject.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_replicas ? true :
       oldObject == null || (
       !(object.spec.replicas == 0 && oldObject.spec.replicas > 0 && has(oldObject.status)
         && (has(oldObject.status.bootstrapWithExistingClusterMembers) && oldObject.status.bootstrapWithExistingClusterMembers.size() > 0
@@ -532,6 +576,7 @@ spec:
       Finish or cancel the migration, wait until condition ClusterShared is gone,
       then scale to 0. (shared-not-to-zero)'
     messageExpression: |-
+      variables.unchanged_spec_replicas ? '' :
       // Without bootstrap members, the others have joined this Etcd.
       !(has(oldObject.status.bootstrapWithExistingClusterMembers) && oldObject.status.bootstrapWithExistingClusterMembers.size() > 0)
       ? 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
@@ -550,6 +595,7 @@ spec:
         ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_storage && variables.unchanged_spec_etcd ? true :
       request.operation != 'UPDATE' || request.?subResource.orValue('') != '' || (
       object.spec.?storage.?onResize != optional.of('Replace')
       || !oldObject.?status.?space.?volume.hasValue() || !has(oldObject.status.space.quota)
@@ -562,6 +608,7 @@ spec:
       or choose a larger size. (smaller-storage-fits)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
       // Refuse if the Etcd is hibernated,
       !(oldObject.spec.replicas == 0
@@ -579,6 +626,7 @@ spec:
       condition Ready is True, then remove them again. (sources-stay-while-asleep)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_storage && variables.unchanged_spec_replicas ? true :
       oldObject == null || (
       object.spec.?storage.?onResize.hasValue() && object.spec.storage.onResize == 'Replace' && object.spec.replicas >= 3
       || [?object.spec.?storage.?size].all(size, [?oldObject.?status.?space.?volume].all(volume, [?oldObject.spec.?storage.?size].all(before,
@@ -589,6 +637,7 @@ spec:
       at least three members. (storage-not-smaller)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_storage ? true :
       request.?subResource.orValue('') != '' || (
       [?variables.specStorage.?size].all(size, size in [?variables.oldSpecStorage.?size] || !quantity(string(size)).isLessThan(quantity('128Mi')))
       )
@@ -596,6 +645,7 @@ spec:
       write-ahead log. Check the unit, and use at least 1Gi. (storage-too-small)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcdTls == null || (
       !has(variables.specEtcdTls.ipAddresses) || variables.specEtcdTls.ipAddresses.all(a, isIP(a))
       ) ? true : variables.specEtcdTls == variables.oldSpecEtcdTls
@@ -604,6 +654,7 @@ spec:
       dnsNames. (tls-ip-addresses)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcd == null || (
       !(has(variables.specEtcd.tls) && variables.specEtcd.tls.?clients.orValue(true) && has(variables.specEtcd.clientTLS))
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
@@ -612,6 +663,7 @@ spec:
       only the peer certificate, set tls.clients to false. (tls-or-client-tls)'
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcd == null || (
       !variables.specEtcd.?auth.?users.hasValue() || variables.specEtcd.auth.users.all(u, u.login == 'Password')
       || (has(variables.specEtcd.clientTLS) || (has(variables.specEtcd.tls) ? variables.specEtcd.tls.?clients.orValue(true) : !has(variables.specEtcd.peerTLS)))
@@ -622,6 +674,7 @@ spec:
       and leave clientCertificates at Required. (user-needs-certificates)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcdAuth == null || (
       !has(variables.specEtcdAuth.users) || variables.specEtcdAuth.users.all(u, u.name != 'root')
       ) ? true : variables.specEtcdAuth == variables.oldSpecEtcdAuth
@@ -629,6 +682,7 @@ spec:
       Choose another name. (user-not-root)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       variables.specEtcdAuth == null || (
       !has(variables.specEtcdAuth.users) || variables.specEtcdAuth.users.all(u, variables.specEtcdAuth.users.exists_one(other, other.name == u.name)
         && u.keys.all(k, u.keys.exists_one(other, other.prefix == k.prefix)))
@@ -637,12 +691,13 @@ spec:
       prefix twice. Merge the entries. (users-unique)'
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      // Allow it if no member is known,
-      !has(oldObject.status) || !has(oldObject.status.members)
-      // or the version, or else the image, stays the same,
-      || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
+      // Allow it if the version, or else the image, stays the same,
+      [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
+        // or no member is known,
+        || !oldObject.?status.?members.hasValue()
         // or no member is too old for the requested minor version.
         || !oldObject.status.members.exists(m, has(m.version)
           && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
@@ -652,6 +707,7 @@ spec:
       run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7.
       Upgrade to that patch version first. (version-below-floor)'
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       // Take the version from the field or from the tag.
       [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
         .map(asked, 'Upgrading to etcd %s is refused: a member runs %s, and upgrading from that version is not safe. Upgrade to %s first, and continue once condition Ready is True. (version-below-floor)'.format(
@@ -661,10 +717,11 @@ spec:
           : [asked, oldObject.status.members.filter(m, has(m.version) && m.version.matches('^3[.]6[.]([0-9]|10)$'))[0].version, '3.6.11 or a later 3.6']))[0]
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !has(oldObject.status) || !has(oldObject.status.clusterVersion)
-      || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
+      [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
+        || !oldObject.?status.?clusterVersion.hasValue()
         || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
           int(release.split('.')[1]) >= int(oldObject.status.clusterVersion.split('.')[1]) - 1))
       )
@@ -672,14 +729,16 @@ spec:
       only one at a time. First downgrade to the minor version just below status.clusterVersion.
       (version-goes-back)'
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       'Downgrading to etcd %s is refused: the cluster version is %s, and etcd can be downgraded by only one minor version at a time. Downgrade to 3.%d first. (version-goes-back)'.format([
         [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
         oldObject.status.clusterVersion.find('^3[.][0-9]+'), int(oldObject.status.clusterVersion.split('.')[1]) - 1])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
       // Only a spec with both fields is judged.
-      !has(object.spec.etcd) || !has(object.spec.etcd.version) || !has(object.spec.etcd.image)
+      !object.spec.?etcd.?image.hasValue() || !has(object.spec.etcd.version)
       // If the image stays, the version must stay too, or be that of a member, if any reports one.
       || (object.spec.etcd.image in [?oldObject.spec.?etcd.?image]
         ? object.spec.etcd.version in [?oldObject.spec.?etcd.?version]
@@ -693,6 +752,7 @@ spec:
       a different etcd version. Set spec.etcd.version to the version in the image,
       or remove it. (version-matches-image)'
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       'Version %s is refused: spec.etcd.image takes precedence and contains etcd %s. Set spec.etcd.version to %s, or remove it. To run a different version, change the image. (version-matches-image)'.format([
         object.spec.etcd.version,
         // The version in the image, as a member or the tag reports it.
@@ -703,10 +763,11 @@ spec:
         : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*')])
     reason: Invalid
   - expression: |-
+      variables.unchanged_spec_etcd ? true :
       oldObject == null || (
-      !has(oldObject.status) || !has(oldObject.status.clusterVersion)
-      || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
+      [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
+        || !oldObject.?status.?clusterVersion.hasValue()
         || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
           int(release.split('.')[1]) <= int(oldObject.status.clusterVersion.split('.')[1]) + 1))
       )
@@ -714,6 +775,7 @@ spec:
       only one minor version at a time. First upgrade to the minor version just above
       status.clusterVersion. (version-skips-a-minor)'
     messageExpression: |-
+      variables.unchanged_spec_etcd ? '' :
       'Upgrading from etcd %s to %s is refused: etcd can be upgraded by only one minor version at a time. Upgrade to %s first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'.format([
         // The current minor version, and the requested version.
         oldObject.status.clusterVersion.find('^3[.][0-9]+'),
@@ -724,6 +786,7 @@ spec:
         : '3.%d.0 or later'.format([int(oldObject.status.clusterVersion.split('.')[1]) + 1])])
     reason: Forbidden
   - expression: |-
+      variables.unchanged_spec_replicas ? true :
       oldObject == null || (
       !(oldObject.spec.replicas == 0 && object.spec.replicas > 0
         && has(oldObject.status) && has(oldObject.status.hibernatedReplicas)
@@ -733,6 +796,7 @@ spec:
       and PVCs from before hibernation must start first. Set spec.replicas to status.hibernatedReplicas,
       then scale. (wake-at-recorded-size)'
     messageExpression: |-
+      variables.unchanged_spec_replicas ? '' :
       'Resuming with %d replicas is refused: the cluster was hibernated with %d members. Set spec.replicas to %d, wait until condition Ready is True, then scale. (wake-at-recorded-size)'.format([
         object.spec.replicas, oldObject.status.hibernatedReplicas, oldObject.status.hibernatedReplicas])
     reason: Forbidden
@@ -741,6 +805,10 @@ spec:
     name: spec
   - expression: oldObject.?spec.orValue(null)
     name: oldSpec
+  - expression: object != null && oldObject != null && object.?spec.?storage == oldObject.?spec.?storage
+    name: unchanged_spec_storage
+  - expression: object != null && oldObject != null && object.?spec.?etcd == oldObject.?spec.?etcd
+    name: unchanged_spec_etcd
   - expression: object.?spec.?etcd.orValue(null)
     name: specEtcd
   - expression: oldObject.?spec.?etcd.orValue(null)
@@ -800,10 +868,19 @@ spec:
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)
     name: logins_need_client_tls__hasDefaultTLS
+  - expression: object != null && oldObject != null && object.?spec.?pod == oldObject.?spec.?pod
+    name: unchanged_spec_pod
   - expression: object.?spec.?pod.orValue(null)
     name: specPod
   - expression: oldObject.?spec.?pod.orValue(null)
     name: oldSpecPod
+  - expression: object != null && oldObject != null && object.?spec.?replicas == oldObject.?spec.?replicas
+    name: unchanged_spec_replicas
+  - expression: object != null && oldObject != null && object.?spec.?networkPolicy
+      == oldObject.?spec.?networkPolicy
+    name: unchanged_spec_networkPolicy
+  - expression: object != null && oldObject != null && object.?spec.?service == oldObject.?spec.?service
+    name: unchanged_spec_service
   - expression: |-
       oldObject.?status.?peerTLS.hasValue() ? oldObject.status.peerTLS in ['Switching', 'Enabled']
       : !oldObject.?status.?clusterID.hasValue() && !object.spec.?etcd.?insecure.orValue(false)

@@ -3,7 +3,7 @@ doc: One update cannot both change spec.replicas and remove bootstrap members.
 resource: etcds
 expression: |
   !(self.spec.replicas != oldSelf.spec.replicas
-    && has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+    && oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
     && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
       && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.all(o,
         self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))))

@@ -5,7 +5,7 @@ resource: etcds
 # A member that asks only new endpoints whom to join could be sent into another cluster.
 expression: |
   // Refuse if both specs name an existing cluster,
-  !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+  !(oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
     && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
     // and the Etcd is still joining,
     && has(oldSelf.status) && has(oldSelf.status.conditions)

@@ -3,7 +3,7 @@ doc: A bootstrap member cannot be added back to the list while it is being remov
 resource: etcds
 expression: |
   // Refuse if the new spec names an existing cluster,
-  !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+  !(self.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
     // and bootstrap members are being removed,
     && has(oldSelf.status) && has(oldSelf.status.conditions)
     && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'

@@ -4,7 +4,7 @@ resource: etcds
 # Names are compared, not lists: reordering, adding or a changed URL removes nobody.
 expression: |
   // Refuse if both specs name an existing cluster,
-  !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+  !(oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
     && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
     // and the Etcd is scaling,
     && has(oldSelf.status) && has(oldSelf.status.conditions)

@@ -3,8 +3,8 @@ doc: bootstrapWithExistingCluster can be set only when the Etcd is created, or s
 resource: etcds
 # Members still recorded as joined may return: that takes back an unset before anything was removed.
 expression: |
-  !(!(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))
-    && has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
+  !(self.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
+    && !oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
     && !self.spec.etcd.bootstrapWithExistingCluster.members.all(m,
       has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
       && oldSelf.status.bootstrapWithExistingClusterMembers.exists(j, j.name == m.name)))

@@ -4,7 +4,7 @@ resource: etcds
 # A stalled join is no exception: unsetting removes the source's members, which are its quorum until this Etcd's
 # members have joined. Its exits are a smaller size (scale-in-blocked) and the deletion of the Etcd.
 expression: |
-  !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
+  !(oldSelf.spec.?etcd.?bootstrapWithExistingCluster.hasValue()
     && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster))
     && has(oldSelf.status) && has(oldSelf.status.conditions)
     && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'

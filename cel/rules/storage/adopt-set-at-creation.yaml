@@ -2,7 +2,7 @@ id: adopt-set-at-creation
 doc: spec.storage.adoptClusterID can be set only when the Etcd is created, and cannot be changed to another ID.
 resource: etcds
 expression: |
-  !(has(self.spec.storage) && has(self.spec.storage.adoptClusterID))
+  !self.spec.?storage.?adoptClusterID.hasValue()
   || has(oldSelf.spec.storage) && has(oldSelf.spec.storage.adoptClusterID)
     && self.spec.storage.adoptClusterID == oldSelf.spec.storage.adoptClusterID
 message: >-

@@ -2,7 +2,7 @@ id: peer-tls-issuer-immutable
 doc: Members that use your own peer certificate can change to Quorate's only if they trust its CA.
 resource: etcds
 expression: |
-  !oldSelf.?status.?clusterID.hasValue() || !oldSelf.spec.?etcd.?peerTLS.hasValue() || self.spec.?etcd.?peerTLS.hasValue()
+  !oldSelf.spec.?etcd.?peerTLS.hasValue() || self.spec.?etcd.?peerTLS.hasValue() || !oldSelf.?status.?clusterID.hasValue()
   // No member relies on the certificate yet, or peer-tls-kept decides.
   || has(oldSelf.status.peerTLS) && oldSelf.status.peerTLS in ['Disabled', 'Preparing']
   || (self.spec.?etcd.?tls.hasValue() ? !self.spec.etcd.tls.?peers.orValue(true) : self.spec.?etcd.?clientTLS.hasValue())

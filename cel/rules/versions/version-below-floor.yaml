@@ -4,11 +4,11 @@ resource: etcds
 # Below 3.5.26 removed members come back and learners become voters on the way to 3.6 (etcd 19557, 20793). For 3.7
 # etcd's own guide asks for 3.6.11.
 expression: |
-  // Allow it if no member is known,
-  !has(oldSelf.status) || !has(oldSelf.status.members)
-  // or the version, or else the image, stays the same,
-  || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
+  // Allow it if the version, or else the image, stays the same,
+  [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
     asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
+    // or no member is known,
+    || !oldSelf.?status.?members.hasValue()
     // or no member is too old for the requested minor version.
     || !oldSelf.status.members.exists(m, has(m.version)
       && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')

@@ -3,9 +3,9 @@ doc: etcd can be downgraded by only one minor version at a time.
 resource: etcds
 # The controller takes it one minor below the cluster version, by etcd's own downgrade.
 expression: |
-  !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
-  || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
+  [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
     asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
+    || !oldSelf.?status.?clusterVersion.hasValue()
     || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
       int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
 message: >-

@@ -4,7 +4,7 @@ resource: etcds
 # The image wins over the version. Of one that stays, the members know what is in it; of a new one its tag does.
 expression: |
   // Only a spec with both fields is judged.
-  !has(self.spec.etcd) || !has(self.spec.etcd.version) || !has(self.spec.etcd.image)
+  !self.spec.?etcd.?image.hasValue() || !has(self.spec.etcd.version)
   // If the image stays, the version must stay too, or be that of a member, if any reports one.
   || (self.spec.etcd.image in [?oldSelf.spec.?etcd.?image]
     ? self.spec.etcd.version in [?oldSelf.spec.?etcd.?version]

@@ -4,9 +4,9 @@ resource: etcds
 # etcd does not refuse the jump: its members crash at each start instead. The release is that of version, else of the
 # image's tag; an image whose tag tells none is not judged here.
 expression: |
-  !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
-  || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
+  [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
     asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
+    || !oldSelf.?status.?clusterVersion.hasValue()
     || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
       int(release.split('.')[1]) <= int(oldSelf.status.clusterVersion.split('.')[1]) + 1))
 message: >-

@@ -1,6 +1,7 @@
 // Command patch measures how long a PATCH of an Etcd takes at a real API server,
 // by what admits it: nothing, a webhook that allows everything, the gate, or the
 // policies instead of the gate. CRDs have no rules here, so nothing else differs.
+// With an argument, it compares all layers with none, or sets of AdmissionRules.
 //
 // It prints every latency as JSON; `make bench` makes ratios of them. It is a
 // program of its own since the benchmark's module lifts versions that the control
@@ -29,6 +30,9 @@ func run(ctx context.Context, args []string) error {
 	if len(args) == 1 && args[0] == allowCommand {
 		return allowEverything(os.Stdin, os.Stdout)
 	}
+	if len(args) == 1 && args[0] == layersCommand {
+		return benchLayers(ctx, os.Stdout)
+	}
 	if sets, ok := ruleComparisons[strings.Join(args, " ")]; ok {
 		return benchOwnRules(ctx, sets, os.Stdout)
 	}
@@ -54,7 +58,7 @@ func bench(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "measuring PATCH …")
-	if err := measureSides(ctx, sides); err != nil {
+	if err := measureSides(ctx, sides, patches); err != nil {
 		return err
 	}
 	if err := proven(ctx, sides); err != nil {

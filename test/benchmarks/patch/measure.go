@@ -14,8 +14,8 @@ const (
 
 // measureSides lets the sides patch one after the other, in an order that is drawn
 // anew each time: whatever a side leaves behind for its successor, all get it.
-func measureSides(ctx context.Context, sides []*side) error {
-	for n := range warmUp + patches {
+func measureSides(ctx context.Context, sides []*side, count int) error {
+	for n := range warmUp + count {
 		for _, i := range rand.Perm(len(sides)) {
 			began := time.Now()
 			if err := sides[i].patch(ctx); err != nil {

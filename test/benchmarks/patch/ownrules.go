@@ -84,7 +84,7 @@ func benchOwnRules(ctx context.Context, sets [2]ruleSet, out io.Writer) (err err
 			}
 		}
 		fmt.Fprintln(os.Stderr, "measuring PATCH …")
-		if err := measureSides(ctx, sides); err != nil {
+		if err := measureSides(ctx, sides, patches); err != nil {
 			return err
 		}
 		for i, s := range sides {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -31,6 +32,8 @@ type side struct {
 	namespace string
 	// labels makes it change a label, which no rule reads.
 	labels bool
+	// dryRunOf, if it is set, is the patch that the side sends each time, as a dry run.
+	dryRunOf string
 	// What a dry run in the namespace shows when everything is in place.
 	refuses refuser
 	warns   bool
@@ -123,7 +126,11 @@ func (s *side) patch(ctx context.Context) error {
 		body = fmt.Sprintf(`{"metadata":{"labels":{"turn":"%d"}}}`, s.turn%2)
 	}
 	s.turn++
-	if _, err := s.request(s.person, body).DoRaw(ctx); err != nil {
+	request := s.request(s.person, cmp.Or(s.dryRunOf, body))
+	if s.dryRunOf != "" {
+		request.Param("dryRun", "All")
+	}
+	if _, err := request.DoRaw(ctx); err != nil {
 		return fmt.Errorf("patch with %s: %w", s.Name, err)
 	}
 	return nil

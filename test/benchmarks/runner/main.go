@@ -32,6 +32,7 @@ func groups() []group {
 		{"handler", handlerRows},
 		{"tls", tlsRows},
 		{"patch", patchRows},
+		{"all-layers", layerRows},
 		{"own-rules", ownRuleRows("own-rules")},
 		{"exceptions", ownRuleRows("exceptions")},
 		{"foreign", foreignRows},

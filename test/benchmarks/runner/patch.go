@@ -39,6 +39,22 @@ func patchRows(ctx context.Context) ([]Row, error) {
 	return append(comparePatches(sides[:4]), comparePatches(sides[4:])...), nil
 }
 
+// layerRows measure dry runs of updates of a Ready Etcd, in an ordinary installation.
+func layerRows(ctx context.Context) (rows []Row, _ error) {
+	sides, err := patched(ctx, "all-layers")
+	if err != nil {
+		return nil, err
+	}
+	median := patchRounds[0]
+	for pair := range slices.Chunk(sides, 2) {
+		ours, other := byRound(pair[0].Micros, median.size, median.p), byRound(pair[1].Micros, median.size, median.p)
+		row := compare("PATCH with all layers, "+pair[0].Name, "µs", pair[1].Name, lower, ours, other)
+		row.Goal = 1.35
+		rows = append(rows, row)
+	}
+	return rows, nil
+}
+
 // ownRuleRows measure the same PATCH with 100 AdmissionRules, of which 5 apply, in one of the program's comparisons.
 func ownRuleRows(comparison string) func(context.Context) ([]Row, error) {
 	return func(ctx context.Context) ([]Row, error) {
