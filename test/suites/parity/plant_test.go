@@ -33,7 +33,7 @@ type plant struct {
 var plants = []plant{
 	{cel.LayerCRD, "scale-in-blocked", putCRDs("scale-in-blocked", "self.spec.replicas < oldSelf.spec.replicas", "oldSelf.spec.replicas < self.spec.replicas")},
 	{cel.LayerVAP, "machine-role-immutable", putPolicies("machine-role-immutable", "==", "!=")},
-	{cel.LayerWebhook, "operation-immutable", exempt("sam")},
+	{cel.LayerWebhook, "operation-immutable", exempt("talosoperations")},
 }
 
 // edited is the catalogue with a mistake in one rule.
@@ -89,15 +89,16 @@ func putPolicies(id, old, new string) func(context.Context, *world.World) error 
 	}
 }
 
-// exempt has the API server not ask the webhook for a user.
-func exempt(user string) func(context.Context, *world.World) error {
+// exempt has the API server not ask the webhook about a resource.
+func exempt(resource string) func(context.Context, *world.World) error {
 	return func(ctx context.Context, w *world.World) error {
 		client := w.Client().AdmissionregistrationV1().ValidatingWebhookConfigurations()
 		found, err := client.Get(ctx, world.ConfigurationName, metav1.GetOptions{})
 		if err != nil {
 			return err
 		}
-		condition := admissionregistrationv1.MatchCondition{Name: "planted", Expression: fmt.Sprintf("request.userInfo.username != %q", user)}
+		expression := fmt.Sprintf("request.resource.resource != %q", resource)
+		condition := admissionregistrationv1.MatchCondition{Name: "planted", Expression: expression}
 		found.Webhooks[0].MatchConditions = append(found.Webhooks[0].MatchConditions, condition)
 		_, err = client.Update(ctx, found, metav1.UpdateOptions{})
 		return err
