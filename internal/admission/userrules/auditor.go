@@ -37,7 +37,8 @@ type Auditor struct {
 	// idleSince is when the webhook was last seen without rules. It is zero while there are AdmissionRules.
 	idleSince time.Time
 
-	lastAudit time.Time
+	// restUntil keeps a series of changed rules from causing one long audit after the other.
+	lastAudit, restUntil time.Time
 	// audited are the rules of the last audit, and unreported are its findings that are not in a status yet.
 	audited    []entry
 	unreported map[string]*findings
@@ -100,9 +101,15 @@ func (a *Auditor) webhookPods(ctx context.Context) ([]corev1.Pod, error) {
 func (a *Auditor) reportViolations(ctx context.Context, entries []entry) error {
 	var failure error
 	if time.Since(a.lastAudit) >= auditInterval || !slices.EqualFunc(entries, a.audited, entry.isSameRule) {
+		if time.Now().Before(a.restUntil) {
+			return nil
+		}
 		a.lastAudit, a.audited = time.Now(), entries
 		var changes []conditionChange
 		a.unreported, changes = a.audit(ctx, entries)
+		if took := time.Since(a.lastAudit); took > time.Second {
+			a.restUntil = a.lastAudit.Add(min(4*took, auditInterval))
+		}
 		a.Metrics.setViolations(a.unreported)
 		failure = a.Store.writeConditions(ctx, changes)
 	}

@@ -126,3 +126,24 @@ func TestSlowRuleLeavesOthersTheirAudit(t *testing.T) {
 		}
 	})
 }
+
+func TestLongAuditIsNotRepeatedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, cluster := newOneEtcd()
+		slow := storedRule("slow", "size(live.backups) > 0")
+		slow.Object["spec"].(map[string]any)["live"] = map[string]any{"backups": map[string]any{"resource": "etcdbackups"}}
+		store.put(slow)
+		a := &Auditor{Store: store, Objects: cluster}
+		for i, step := range []struct {
+			after   time.Duration
+			audited int
+		}{{0, 2}, {0, 2}, {auditInterval / 4, 4}} {
+			<-time.After(step.after) // The bubble's clock jumps.
+			store.put(storedRule(fmt.Sprint("r", i), "true"))
+			entries, _ := store.snapshot()
+			if err := a.reportViolations(t.Context(), entries); err != nil || len(a.audited) != step.audited {
+				t.Errorf("step %d: the last audit had %d rules, want %d: %v", i, len(a.audited), step.audited, err)
+			}
+		}
+	})
+}
