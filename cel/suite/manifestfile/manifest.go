@@ -203,12 +203,13 @@ func Writable(n *yaml.Node) *yaml.Node {
 
 // Describe adds its line to each fault that is not at the case's position.
 func (m Manifest) Describe(faults []Fault, reported Position) (texts []string) {
+	isListed := map[string]bool{}
 	for _, f := range faults {
 		if at := m.Source().At(f.Path...); at.Line != reported.Line {
 			f.Problem += fmt.Sprintf(" (line %d)", at.Line)
 		}
-		if !slices.Contains(texts, f.Problem) {
-			texts = append(texts, f.Problem)
+		if !isListed[f.Problem] {
+			texts, isListed[f.Problem] = append(texts, f.Problem), true
 		}
 	}
 	return texts

@@ -2,8 +2,10 @@ package manifestfile
 
 import (
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	kubeyaml "sigs.k8s.io/yaml"
@@ -27,5 +29,22 @@ func TestObjectAgreesWithKubectl(t *testing.T) {
 				t.Errorf("%q: got %#v, want %#v", text, got, want)
 			}
 		}
+	}
+}
+
+// A few aliases can give a small file this many unknown fields.
+func TestDescribeManyFaults(t *testing.T) {
+	manifests, problem := ParseManifests("f", []byte("a: 1"))
+	if problem != nil {
+		t.Fatal(problem)
+	}
+	faults := make([]Fault, 200_000)
+	for i := range faults {
+		faults[i].Problem = "unknown field " + strconv.Itoa(i/2)
+	}
+	start := time.Now()
+	texts := manifests[0].Describe(faults, Position{Line: 1})
+	if took := time.Since(start); len(texts) != len(faults)/2 || took > 10*time.Second {
+		t.Errorf("got %d texts after %s, want %d at once", len(texts), took, len(faults)/2)
 	}
 }
