@@ -42,7 +42,8 @@ func TestOversizedRules(t *testing.T) {
 		doubling = append(doubling, fmt.Sprintf("{variables.v%d: variables.v%[1]d}", i))
 	}
 	const tooDeep = "lists and maps are nested so deeply that a type has more than 16 parts; use flatter values"
-	many := strings.Repeat("1 < 2 && ", 200) + "true"
+	const noType = "a loop runs over items that have no type, as those of [] have; put dyn() around the value that it runs over"
+	many, broken := strings.Repeat("1 < 2 && ", 200)+"true", "["+strings.Repeat("-1, ", 90)
 	for _, c := range []struct {
 		rule *v1alpha1.AdmissionRule
 		want string
@@ -51,8 +52,17 @@ func TestOversizedRules(t *testing.T) {
 		{ruleWith(t, "optional.of(1)"+strings.Repeat(".optMap(x, {x: x})", 18)+".hasValue()"), "spec.expression: " + tooDeep},
 		{ruleWith(t, strings.Repeat("[", 100)+"1"+strings.Repeat("]", 100)+" != []"), "spec.expression: " + tooDeep},
 		{ruleWith(t, "true", doubling...), "spec.variables[4].expression: " + tooDeep},
-		{ruleWith(t, "[].all(a, [].all(b, a == {b: b}))"),
-			"spec.expression: a loop runs over a value that is always empty or null, so its items have no type; remove the loop"},
+		{ruleWith(t, "[].all(a, [].all(b, a == {b: b}))"), "spec.expression: " + noType},
+		{ruleWith(t, "[].all(a, a[a[0]] == 1)"), "spec.expression: " + noType},
+		{ruleWith(t, "[].all(a, a[?0].hasValue())"), "spec.expression: " + noType},
+		{ruleWith(t, "[].all(a, a == [1])"), "spec.expression: " + noType},
+		{ruleWith(t, "[].all(a, [].all(b, a == b))"), "spec.expression: " + noType},
+		{ruleWith(t, "[].map(a, 1) == []"), "spec.expression: " + noType},
+		{ruleWith(t, "{}.all(k, v, k[v] == v)"), "spec.expression: " + noType},
+		{ruleWith(t, "![].exists(p, self.metadata.name.startsWith(p)) && [].all(r, r.name != self.metadata.name) && [1] != []"), ""},
+		{ruleWith(t, "dyn([]).all(a, a in ['x'])"), ""},
+		{ruleWith(t, "true", broken, broken, broken),
+			"spec.variables[2].expression: the expressions have a size of more than 4000; divide the rule"},
 		{ruleWith(t, many, many, many),
 			"spec.expression: the expressions have a size of more than 4000; divide the rule"},
 		{ruleWith(t, strings.Repeat("[1].all(a, ", 6)+"true))))))"), "spec.expression: more than 5 loops are nested; use fewer"},

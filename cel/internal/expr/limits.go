@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
@@ -33,7 +34,7 @@ var (
 	errTypeSize  = fmt.Errorf("lists and maps are nested so deeply that a type has more than %d parts; use flatter values", maxTypeSize)
 	errLoopDepth = fmt.Errorf("more than %d loops are nested; use fewer", maxLoopDepth)
 	errRegexSize = fmt.Errorf("regular expressions expand to more than %d characters; use smaller counts in {n}", maxRegexSize)
-	errOpenLoop  = errors.New("a loop runs over a value that is always empty or null, so its items have no type; remove the loop")
+	errOpenLoop  = errors.New("a loop runs over items that have no type, as those of [] have; put dyn() around the value that it runs over")
 )
 
 // Limits refuses the expressions that would keep the compiler busy. It only parses them. One value serves one rule.
@@ -43,6 +44,9 @@ type Limits struct {
 
 	size, regexSize, loopDepth int
 	variables                  map[string]typeBound
+	// isInEmptyLoop is true within a loop over [], which a template renders for an empty setting. The type of its variable cannot
+	// grow as long as the loop has no value with parts, and does not index the variable.
+	isInEmptyLoop bool
 	// excess is the first limit that was exceeded.
 	excess error
 }
@@ -53,12 +57,14 @@ func (l *Limits) Add(name, expression string) error {
 	if l.excess != nil || expression == "" {
 		return l.excess
 	}
-	parsed, err := Parse(expression)
-	if err != nil {
-		return nil //nolint:nilerr // The compiler reports it with its position.
-	}
 	if l.PerExpression {
 		l.size, l.regexSize = 0, 0
+	}
+	parsed, err := Parse(expression)
+	if err != nil { // The compiler reports it with its position, but has to parse it again for that.
+		l.size += negativeSize * len(negativeNumber.FindAllStringIndex(expression, -1))
+		l.refuseIf(l.size > maxSize, errSize)
+		return l.excess
 	}
 	if l.variables == nil {
 		l.variables = map[string]typeBound{}
@@ -68,6 +74,9 @@ func (l *Limits) Add(name, expression string) error {
 	l.variables[name] = bound
 	return l.excess
 }
+
+// negativeNumber leaves out the hyphens in names, dates and ranges of characters.
+var negativeNumber = regexp.MustCompile(`\B-\s*\.?\d`)
 
 // typeBound is an upper bound of a type. A type from a schema counts as one part.
 type typeBound struct {
@@ -113,6 +122,8 @@ func (l *Limits) bound(e ast.Expr, scope map[string]typeBound) (t typeBound) {
 	case ast.IdentKind:
 		if bound, ok := scope[e.AsIdent()]; ok {
 			t = bound
+		} else if strings.TrimPrefix(e.AsIdent(), ".") == Variables {
+			t = l.allVariables()
 		}
 	case ast.SelectKind:
 		t = l.field(e.AsSelect().Operand(), e.AsSelect().FieldName(), scope)
@@ -127,6 +138,16 @@ func (l *Limits) bound(e ast.Expr, scope map[string]typeBound) (t typeBound) {
 	l.refuseIf(l.size > maxSize, errSize)
 	l.refuseIf(l.regexSize > maxRegexSize, errRegexSize)
 	l.refuseIf(t.size > maxTypeSize, errTypeSize)
+	l.refuseIf(l.isInEmptyLoop && t.size > 1, errOpenLoop)
+	return t
+}
+
+// allVariables returns the bound of the object that has the variables. A policy can pass it on, and select any of them later.
+func (l *Limits) allVariables() typeBound {
+	t := scalar
+	for _, v := range l.variables {
+		t.size, t.keySize = max(t.size, 1+v.size), max(t.keySize, v.keySize)
+	}
 	return t
 }
 
@@ -197,6 +218,7 @@ func (l *Limits) call(call ast.CallExpr, scope map[string]typeBound) typeBound {
 		l.addRegex(fmt.Sprint(operands[1].AsLiteral()))
 	}
 	args := l.boundAll(operands, scope)
+	l.refuseIf(l.isInEmptyLoop && (name == operators.Index || name == operators.OptIndex) && args[0].isOpen, errOpenLoop)
 	switch {
 	case name == operators.Index:
 		return args[0].part()
@@ -223,7 +245,12 @@ func (l *Limits) loop(c ast.ComprehensionExpr, outer map[string]typeBound) typeB
 	over, start := l.bound(c.IterRange(), outer), l.bound(c.AccuInit(), outer)
 	// Macros such as optMap bind a value with a loop that does not run.
 	bindsStart := c.IterVar() == "#unused"
-	l.refuseIf(bindsStart && start.isOpen || !bindsStart && over.isOpen, errOpenLoop)
+	if !bindsStart && over == listOf(unify()) && !c.HasIterVar2() && !l.isInEmptyLoop {
+		l.isInEmptyLoop = true
+		defer func() { l.isInEmptyLoop = false }()
+	} else {
+		l.refuseIf(bindsStart && start.isOpen || !bindsStart && over.isOpen, errOpenLoop)
+	}
 	scope := map[string]typeBound{}
 	maps.Copy(scope, outer)
 	scope[c.AccuVar()], scope[c.IterVar()] = start, over.part()
