@@ -31,6 +31,29 @@ func TestSkipsThatFailByDefault(t *testing.T) {
 	})
 }
 
+func TestOverlays(t *testing.T) {
+	tree := func(object, fields string) policyFiles {
+		return policyFiles{"t/base/a.yaml": object, "t/base/kustomization.yaml": "resources: [a.yaml]",
+			"t/prod/kustomization.yaml": fields, "t/prod/values.yaml": "replicaCount: 2",
+			"t/prod/patches/a.yaml": "[{op: remove, path: /data}]"}
+	}
+	const (
+		patch    = "resources: [../base]\npatches: [{path: ./patches/a.yaml}]\n"
+		both     = patch + "configMapGenerator: [{name: v, files: [key=values.yaml]}]"
+		skipped  = "not checked without running Kustomize: t/prod/kustomization.yaml"
+		noObject = "t/prod/values.yaml:1:1: this is not a Kubernetes manifest"
+	)
+	runPolicyCommands(t, []policyRun{
+		{"a patch and a generator's file", tree(configMap, both), "check t", 0, skipped},
+		{"also in --old", tree(configMap, both), "check t --old t", 0, skipped},
+		{"with --strict", tree(configMap, both), "check t --strict", 1, skipped},
+		{"of an Etcd", tree(ordersEtcd, both), "check t", 1, skipped},
+		{"a file that is not named", tree(configMap, patch), "check t", 1, noObject},
+		{"a resource that is no manifest", tree(configMap, with(patch, "../base", "values.yaml")), "check t", 1, noObject},
+		{"an overlay without its base", tree(ordersEtcd, both), "check t/prod", 1, "ERROR t/prod/kustomization.yaml:1:1: " + skipped},
+	})
+}
+
 func TestPoliciesOfOtherEngines(t *testing.T) {
 	const command, skipped = "check --rules r in.yaml", "not checked without the engine that they are written for: "
 	beside := func(name, text string) policyFiles {
@@ -119,11 +142,19 @@ func TestLiveObjectsComeFromTheManifests(t *testing.T) {
 func TestOversizedDefinitions(t *testing.T) {
 	doubling := "size([1]" + strings.Repeat(".map(x, {x: x})", 18) + ") > 0"
 	const refusal = "a type has more than 16 parts"
+	indirect := "{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: a}, spec: {" +
+		"matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}]}, " +
+		"validations: [{expression: 'true'}], variables: [{name: v0, expression: '1'}"
+	for i := range 6 {
+		indirect += fmt.Sprintf(", {name: v%d, expression: '[variables].map(x, {x.v%d: x.v%[2]d})[0]'}", i+1, i)
+	}
+	indirect += "]}}"
 	crd := policyFiles{"queue.yaml": with(queueCRD, "self.min <= self.max", `"`+doubling+`"`), "in.yaml": queue("name: a", "max: 5")}
 	runPolicyCommands(t, []policyRun{
 		{"an AdmissionRule", ruleFiles(`expression: "`+doubling+`"`, "allow"), "test r", 1, refusal},
 		{"a rule file", widgetFiles(t, "no-shrink.yaml", "!has(oldSelf.status.phase)", doubling), "test w", 1, refusal},
 		{"a policy", limitWith("object.spec.replicas <= 3", doubling), checkWeb, 1, refusal},
+		{"a policy that passes its variables on whole", policyFiles{"in.yaml": indirect}, checkIn, 1, refusal},
 		{"a CRD", crd, checkIn, 1, refusal},
 		{"a CRD as input", crd, "check queue.yaml in.yaml", 1, refusal},
 	})

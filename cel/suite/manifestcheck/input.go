@@ -94,7 +94,8 @@ func mayHaveYAML(fsys fs.FS, dir string) (found bool) {
 
 // readInputs returns the manifests to check.
 func (c *checker) readInputs(inputs []Input) (all []manifestfile.Manifest) {
-	for _, in := range inputs {
+	documentsOf := make([][]*yaml.Node, len(inputs))
+	for i, in := range inputs {
 		documents, problem := in.documents()
 		found := manifestfile.FlattenLists(in.Name, documents)
 		switch {
@@ -105,7 +106,7 @@ func (c *checker) readInputs(inputs []Input) (all []manifestfile.Manifest) {
 		case len(found) == 0:
 			c.Warn(manifestfile.Source{File: in.Name}.Position(documents[0]), "the list has no manifest")
 		}
-		c.refuseBareLists(in.Name, documents)
+		documentsOf[i] = documents
 		for _, m := range found {
 			if c.AllowDuplicateKeys && !m.IsKustomization() {
 				for _, key := range yamlfile.KeepLast(m.Node) {
@@ -115,8 +116,14 @@ func (c *checker) readInputs(inputs []Input) (all []manifestfile.Manifest) {
 			all = append(all, m)
 		}
 	}
-	c.skipKustomizations(all, newTree(all), false)
-	return slices.DeleteFunc(all, manifestfile.Manifest.IsKustomization)
+	read := newTree(all)
+	for i, in := range inputs {
+		if !read.isPart[path.Clean(in.Name)] {
+			c.refuseBareLists(in.Name, documentsOf[i])
+		}
+	}
+	c.skipKustomizations(all, read, false)
+	return slices.DeleteFunc(all, func(m manifestfile.Manifest) bool { return m.IsKustomization() || read.isForKustomize(m) })
 }
 
 // refuseBareLists only warns unless the check is strict, because other tools apply such a list.

@@ -77,17 +77,21 @@ func (c *checker) readOld() objectSet {
 		}
 		isEmpty = isEmpty && problem == nil && !slices.ContainsFunc(documents, func(n *yaml.Node) bool { return !manifestfile.Manifest{File: in.Name, Node: n}.IsKustomization() })
 		for _, m := range manifestfile.FlattenLists(in.Name, documents) {
+			yamlfile.KeepLast(m.Node)
 			all = append(all, m)
-			switch yamlfile.KeepLast(m.Node); {
-			case m.IsKustomization():
-			case m.APIVersion() == "" || m.Kind() == "":
-				c.Problems(in.Name, m.Errorf(nil, standin.NotAManifest))
-			default:
-				existing.add(c.keyOf(m, c.library.AnyVersionOf(m)), m)
-			}
 		}
 	}
-	c.skipKustomizations(all, newTree(all), false)
+	read := newTree(all)
+	for _, m := range all {
+		switch {
+		case m.IsKustomization(), read.isForKustomize(m):
+		case m.APIVersion() == "" || m.Kind() == "":
+			c.Problems(m.File, m.Errorf(nil, standin.NotAManifest))
+		default:
+			existing.add(c.keyOf(m, c.library.AnyVersionOf(m)), m)
+		}
+	}
+	c.skipKustomizations(all, read, false)
 	if isEmpty {
 		c.Problems(c.Old[0].Name, &yamlfile.SourceError{File: c.Old[0].Name, Problem: "the file has no old manifest"})
 	}
