@@ -47,6 +47,32 @@ func TestStatusFollowsUploadsDuringALongSnapshot(t *testing.T) {
 	})
 }
 
+func TestAuditDuringALongSnapshotIsNoConflict(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		for _, step := range []struct{ message, status string }{
+			{"No. (a)", "100-101 01:00 00:00 Recording SnapshotProved"},
+			{"", "101-102 02:00 01:00 Recording SnapshotProved"},
+		} {
+			w.write(time.Hour)
+			w.stream = func(_ string, r io.Reader) io.Reader {
+				b := w.backup()
+				if meta.RemoveStatusCondition(&b.Status.Conditions, v1alpha1.ConditionRulesViolated); step.message != "" {
+					meta.SetStatusCondition(&b.Status.Conditions, metav1.Condition{
+						Type: v1alpha1.ConditionRulesViolated, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonViolated, Message: step.message,
+					})
+				}
+				must(t, w.api.Status().Update(t.Context(), b))
+				return r
+			}
+			w.reconcile()
+			w.has(step.status)
+			if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionRulesViolated); (c == nil) != (step.message == "") {
+				t.Errorf("got the condition %v after the audit wrote %q", c, step.message)
+			}
+		}
+	})
+}
+
 func TestWindowKeepsItsBase(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
 		w.hours(3)

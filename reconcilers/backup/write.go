@@ -53,6 +53,12 @@ func (h *host) skipReports(ctx context.Context) bool {
 	}
 	h.stored.SetResourceVersion(live.GetResourceVersion())
 	*h.stored.BackupStatus() = *live.BackupStatus()
+	// The audit of AdmissionRules owns this condition, and the write would otherwise undo its change.
+	own := &h.backup.BackupStatus().Conditions
+	meta.RemoveStatusCondition(own, v1alpha1.ConditionRulesViolated)
+	if c := meta.FindStatusCondition(live.BackupStatus().Conditions, v1alpha1.ConditionRulesViolated); c != nil {
+		*own = append(*own, *c)
+	}
 	return true
 }
 
@@ -60,6 +66,7 @@ func (h *host) skipReports(ctx context.Context) bool {
 func withoutReport(b v1alpha1.Backup) []any {
 	status := b.BackupStatus().DeepCopy()
 	meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionRecording)
+	meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionRulesViolated)
 	status.Problems = nil
 	if status.Continuous != nil {
 		status.Continuous.Ranges, status.Continuous.RecordedUntil = nil, nil
