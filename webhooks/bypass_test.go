@@ -184,6 +184,33 @@ func TestRefusalsAndAuditedRequestsGetOneEvent(t *testing.T) {
 	}
 }
 
+func TestEvictionOfAnUnreadablePodGetsAnEventUnlessItIsADryRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newChart(t, 3, v1alpha1.ExternalDeny).options
+		left := &records{}
+		f.Events, f.Pods = left, liveThrough{}
+		f.Live = world{get: func(context.Context, string, string, string) (map[string]any, bool, error) {
+			return nil, false, context.DeadlineExceeded
+		}}
+		g, err := New(f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for events, options := range []string{`{"dryRun":["All"]}`, "null"} {
+			response := sendReview(t, g, ExternalPath, reviewOf(fields{
+				"resource": `{"version":"v1","resource":"pods"}`, "subResource": `"eviction"`, "operation": `"CREATE"`,
+				"object": `{"apiVersion":"policy/v1","kind":"Eviction","deleteOptions":` + options + `}`, "oldObject": "null",
+			}), nil)
+			if synctest.Wait(); response.Allowed || len(left.events) != events {
+				t.Fatalf("with the options %s: got %v and the events %v", options, response, left.events)
+			}
+		}
+		if got := left.events[0].Message; !strings.Contains(got, "a request to delete this object") {
+			t.Errorf("got %q", got)
+		}
+	})
+}
+
 func TestEventOfAClusterScopedObjectIsInTheDefaultNamespace(t *testing.T) {
 	review := &reviewRequest{
 		Resource: metav1.GroupVersionResource(v1alpha1.GroupVersion.WithResource("admissionrules")), Operation: "UPDATE", Name: "a",

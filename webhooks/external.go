@@ -131,14 +131,14 @@ func (g *Gate) judgeEviction(ctx context.Context, b budget, r *reviewRequest) *a
 	reading, cancel := b.bound(ctx)
 	defer cancel()
 	pod, isFound, err := g.live.Get(reading, podResource, r.Namespace, r.Name)
+	// kubectl drain --dry-run=server says so only inside the Eviction.
+	dryRun, _, _ := unstructured.NestedSlice(r.Object, "deleteOptions", "dryRun")
+	r.Operation, r.SubResource, r.Object, r.OldObject, r.Options = string(cel.Delete), cel.Main, nil, pod, nil
+	r.DryRun, r.wasEviction = r.DryRun || len(dryRun) > 0, true
 	response := &admissionv1.AdmissionResponse{Allowed: true}
 	if err != nil {
 		err = unread(b, map[cel.LiveTarget]error{{Resource: podResource, Namespace: r.Namespace, Name: r.Name}: err})
 	} else if isFound {
-		// kubectl drain --dry-run=server says so only inside the Eviction.
-		dryRun, _, _ := unstructured.NestedSlice(r.Object, "deleteOptions", "dryRun")
-		r.Operation, r.SubResource, r.Object, r.OldObject, r.Options = string(cel.Delete), cel.Main, nil, pod, nil
-		r.DryRun, r.wasEviction = r.DryRun || len(dryRun) > 0, true
 		response, err = g.verdict(ctx, b, r)
 	}
 	if err != nil {
