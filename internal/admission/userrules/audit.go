@@ -49,6 +49,12 @@ type findings struct {
 	reason, message string
 }
 
+const reasonTimedOut, reasonListFailed = "TimedOut", "ListFailed"
+
+func (f *findings) isUnfinished() bool {
+	return f.reason == reasonTimedOut || f.reason == reasonListFailed
+}
+
 func (f *findings) add(namespace, name, message string) {
 	f.byNamespace[namespace]++
 	if f.total++; len(f.first) < maxViolations {
@@ -91,9 +97,9 @@ func (a *Auditor) audit(ctx context.Context, entries []entry) (all map[string]*f
 			switch rule := f.compiled.Rule; {
 			case f.reason != "":
 			case ctx.Err() != nil:
-				f.reason, f.message = "TimedOut", fmt.Sprintf("Checking the existing objects against all rules took more than %s.", auditTimeout)
+				f.reason, f.message = reasonTimedOut, fmt.Sprintf("Checking the existing objects against all rules took more than %s.", auditTimeout)
 			case err != nil:
-				f.reason, f.message = "ListFailed", conditions.Cut(fmt.Sprintf("The existing objects could not be listed: %v", err), maxMessage)
+				f.reason, f.message = reasonListFailed, conditions.Cut(fmt.Sprintf("The existing objects could not be listed: %v", err), maxMessage)
 			case f.total == 0 && !slices.Contains(rule.RunsOn(), cel.Create) && rule.Mentions("oldSelf"):
 				f.reason, f.message = "OnlyUpdates", "The rule checks what an update changes, which the existing objects do not show. "+
 					"The webhook's Events and metrics report the requests that violate it."
@@ -160,25 +166,32 @@ func (c *checker) Visit(namespace string, object map[string]any) error {
 	began := time.Now()
 	c.prepare(namespace)
 	defer func() { c.spent[namespace] += time.Since(began) }()
-	messages, isComplete := make([]string, len(c.rules)), true
+	messages, isUnknown := make([]string, len(c.rules)), make([]bool, len(c.rules))
 	for i, f := range c.rules {
-		if f.reason != "" || f.spentHere >= ruleNamespaceTimeout {
-			isComplete = false
-		} else if messages[i] = c.evaluate(f, object, began); c.reads.Err() != nil {
-			return errNamespaceTimeout
+		if f.reason == "" && f.spentHere < ruleNamespaceTimeout {
+			if messages[i] = c.evaluate(f, object, began); c.reads.Err() != nil {
+				return errNamespaceTimeout
+			}
 		}
+		// Which object a rule runs out of time at is chance, so its owner is not told.
+		isUnknown[i] = f.reason != "" || f.spentHere >= ruleNamespaceTimeout
 	}
 	u := &unstructured.Unstructured{Object: object}
+	stored, mayStillHold := storedMessage(object), false
 	var violations []ruleMessage
 	for i, f := range c.rules {
 		if messages[i] != "" {
 			f.add(namespace, u.GetName(), messages[i])
+		}
+		if isUnknown[i] {
+			mayStillHold = mayStillHold || mayBeAbout(stored, f.object.Name)
+		} else if messages[i] != "" {
 			violations = append(violations, ruleMessage{f.object.Name, messages[i]})
 		}
 	}
 	// The condition stays if it could be about a rule that was not evaluated.
 	message := conditionMessage(violations)
-	if canHaveCondition(c.resource) && message != storedMessage(object) && (isComplete || message != "") {
+	if canHaveCondition(c.resource) && message != stored && (!mayStillHold || message != "") {
 		c.changes = append(c.changes, conditionChange{c.resource, namespace, u.GetName(), u.GetUID(), u.GetGeneration(), message})
 	}
 	return nil
@@ -208,7 +221,7 @@ func (c *checker) evaluate(f *findings, object map[string]any, now time.Time) st
 	message := violation(c.reads, f.compiled, object, c.reader, now)
 	took := time.Since(began)
 	if f.spent += took; f.spent >= ruleTimeout {
-		f.reason, f.message = "TimedOut", fmt.Sprintf("Checking the existing objects against this rule took more than %s.", ruleTimeout)
+		f.reason, f.message = reasonTimedOut, fmt.Sprintf("Checking the existing objects against this rule took more than %s.", ruleTimeout)
 	}
 	if f.spentHere += took; f.spentHere >= ruleNamespaceTimeout {
 		return fmt.Sprintf("%sit took more than %s there", namespaceSkipped, ruleNamespaceTimeout.Round(time.Second))

@@ -39,6 +39,8 @@ type conditionChange struct {
 // ruleMessage is a rule's objection to an object.
 type ruleMessage struct{ rule, text string }
 
+const furtherRules = "It also violates "
+
 // conditionMessage has the first messages, and the names of further rules. It is empty without violations.
 func conditionMessage(violations []ruleMessage) string {
 	const maxTexts, maxNames = 3, 3
@@ -54,10 +56,15 @@ func conditionMessage(violations []ruleMessage) string {
 		}
 	}
 	if len(further) > 0 {
-		parts = append(parts, "It also violates "+conditions.List(further, maxNames)+".")
+		parts = append(parts, furtherRules+conditions.List(further, maxNames)+".")
 	}
 	parts = append(parts, "The AdmissionRules are checked again every minute.")
 	return conditions.Cut(strings.Join(parts, " "), conditions.MaxMessage)
+}
+
+// mayBeAbout reports whether a message of conditionMessage names a rule, or has a list of further rules, which can be incomplete.
+func mayBeAbout(message, rule string) bool {
+	return strings.Contains(message, " ("+rule+")") || strings.Contains(message, furtherRules)
 }
 
 // storedMessage returns the message of an object's condition RulesViolated, or an empty one.

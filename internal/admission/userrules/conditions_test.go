@@ -127,6 +127,59 @@ func TestSlowRuleLeavesOthersTheirAudit(t *testing.T) {
 	})
 }
 
+func TestSlowRuleNeitherSetsNorKeepsAnothersCondition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, cluster := newOneEtcd()
+		a := &Auditor{Store: store, Objects: cluster}
+		slow := storedRule("a", "size(live.backups) > 0")
+		slow.Object["spec"].(map[string]any)["live"] = map[string]any{"backups": map[string]any{"resource": "etcdbackups"}}
+		const again = " The AdmissionRules are checked again every minute."
+		for i, step := range []struct {
+			rule *unstructured.Unstructured
+			want string
+		}{
+			{storedRule("a", "false"), "No. (a)" + again},
+			{slow, "No. (a)" + again}, // It is not known whether the object still violates the rule.
+			{storedRule("b", "false"), "No. (b)" + again},
+			{storedRule("b", "true"), ""},
+		} {
+			<-time.After(auditInterval) // The bubble's clock jumps.
+			store.put(step.rule)
+			entries, _ := store.snapshot()
+			err := a.reportViolations(t.Context(), entries)
+			if object, _, _ := cluster.Get(t.Context(), "", "", "orders"); err != nil || storedMessage(object) != step.want {
+				t.Errorf("step %d: got %q, want %q: %v", i, storedMessage(object), step.want, err)
+			}
+		}
+	})
+}
+
+// unlisted is a cluster whose objects cannot be listed.
+type unlisted struct{}
+
+func (unlisted) Walk(context.Context, string, string, kube.Visitor) error {
+	return context.DeadlineExceeded
+}
+
+func TestFailedAuditDoesNotEndAnAlert(t *testing.T) {
+	store, cluster := newOneEtcd()
+	metrics, err := NewMetrics(prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	store.put(storedRule("a", "false"))
+	entries, _ := store.snapshot()
+	for i, a := range []*Auditor{{Objects: cluster}, {Objects: unlisted{}}, {Objects: unlisted{}}} {
+		a.Store, a.Metrics = store, metrics
+		if err := a.reportViolations(t.Context(), entries); err != nil || testutil.CollectAndCount(metrics.violations) != 1 {
+			t.Errorf("audit %d has left no series: %v", i, err)
+		}
+	}
+	if metrics.setViolations(nil); testutil.CollectAndCount(metrics.violations) != 0 {
+		t.Error("the series outlasts its rule")
+	}
+}
+
 func TestLongAuditIsNotRepeatedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, cluster := newOneEtcd()

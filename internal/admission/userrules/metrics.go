@@ -40,6 +40,10 @@ func (m *Metrics) setViolations(audited map[string]*findings) {
 		}
 	}
 	for labels := range m.series {
+		// An audit that did not finish does not show that a violation has ended.
+		if f := audited[labels[1]]; f != nil && f.isUnfinished() && labels[2] == string(f.compiled.Rule.UserSpec.Action) {
+			current[labels] = true
+		}
 		if !current[labels] {
 			m.violations.DeleteLabelValues(labels[:]...)
 		}
