@@ -215,8 +215,10 @@ func TestEventOfAClusterScopedObjectIsInTheDefaultNamespace(t *testing.T) {
 	review := &reviewRequest{
 		Resource: metav1.GroupVersionResource(v1alpha1.GroupVersion.WithResource("admissionrules")), Operation: "UPDATE", Name: "a",
 	}
-	event, ok := newEvent(review, withRuleKind(t).options.Resources, notice{}, time.Now())
-	if !ok || event.Namespace != "default" || event.InvolvedObject.Namespace != "" {
+	refusal := findingsNotice(review, reasonRefused, []cel.Finding{{Rule: "node-needed", Message: "Etcd shop/orders would lose its quorum."}})
+	event, ok := newEvent(review, withRuleKind(t).options.Resources, refusal, time.Now())
+	const want = `User "" (unverified) was refused a request to update this object. (node-needed)`
+	if !ok || event.Namespace != "default" || event.InvolvedObject.Namespace != "" || event.Message != want {
 		t.Errorf("got %v", event)
 	}
 }

@@ -119,6 +119,10 @@ func newEvent(review *reviewRequest, known Resources, n notice, now time.Time) (
 	namespace, eventNamespace := review.Namespace, review.Namespace
 	if res.isClusterScoped {
 		namespace, eventNamespace = "", metav1.NamespaceDefault // The API server accepts such an Event nowhere else.
+		// The readers of that namespace must not learn of the Etcds in others, which a rule's message may name.
+		if before, _, found := strings.Cut(n.message, thisObject+":"); found {
+			n.message = before + thisObject + ". (" + n.rule + ")"
+		}
 	}
 	if err != nil || len(validation.IsDNS1123Label(eventNamespace)) > 0 || len(validation.IsDNS1123Subdomain(name)) > 0 ||
 		len(uid) > maxUID {
@@ -170,6 +174,8 @@ func findingsNotice(review *reviewRequest, reason string, findings []cel.Finding
 	return n
 }
 
+const thisObject = " this object"
+
 // describe speaks of a request and not of a change, because another webhook can still refuse that.
 func describe(review *reviewRequest) (user, request string) {
 	// Escaping comes first, because it could otherwise push the word "unverified" out of the message.
@@ -180,5 +186,5 @@ func describe(review *reviewRequest) (user, request string) {
 	if !review.isVerified {
 		user += " (unverified)"
 	}
-	return user, "a request to " + strings.ToLower(review.Operation) + " this object"
+	return user, "a request to " + strings.ToLower(review.Operation) + thisObject
 }

@@ -80,9 +80,12 @@ func (a *Auditor) audit(ctx context.Context, entries []entry) (all map[string]*f
 	for _, e := range entries {
 		f, rule := &findings{entry: e, byNamespace: map[string]int{}}, e.compiled.Rule
 		all[e.object.Name] = f
-		if slices.Equal(rule.RunsOn(), []cel.Operation{cel.Delete}) {
+		switch {
+		case slices.Equal(rule.RunsOn(), []cel.Operation{cel.Delete}):
 			f.reason, f.message = "OnlyDeletions", "An existing object cannot violate a rule that applies only to deletions."
-		} else {
+		case readsOnlyTheRequester(rule):
+			f.reason, f.message = "OnlyRequesters", "An existing object cannot violate a rule that checks only who sends a request."
+		default:
 			byResource[rule.Resource] = append(byResource[rule.Resource], f)
 		}
 	}
@@ -107,6 +110,13 @@ func (a *Auditor) audit(ctx context.Context, entries []entry) (all map[string]*f
 		}
 	}
 	return all, changes
+}
+
+// readsOnlyTheRequester reports whether a rule would mark every object, although no owner could correct anything.
+func readsOnlyTheRequester(r *cel.Rule) bool {
+	readsUser := strings.Contains(r.Expression, "userInfo") ||
+		slices.ContainsFunc(r.Variables, func(v cel.Variable) bool { return strings.Contains(v.Expression, "userInfo") })
+	return (readsUser || r.Mentions("authorizer")) && !slices.ContainsFunc([]string{"self", "oldSelf", "live", cel.FactsVar}, r.Mentions)
 }
 
 // uncleanResources returns the resources that may have an object with the condition RulesViolated, each without rules. At first,

@@ -18,6 +18,7 @@ import (
 	dynamicfake "k8s.io/client-go/dynamic/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/internal/kube"
 )
 
@@ -199,4 +200,21 @@ func TestLongAuditIsNotRepeatedAtOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRuleAboutTheRequesterMarksNoObject(t *testing.T) {
+	for expression, want := range map[string]bool{
+		"'platform' in request.userInfo.groups":                           true,
+		"authorizer.path('/').check('get').allowed()":                     true,
+		"'platform' in request.userInfo.groups || self.spec.replicas < 5": false,
+		"request.name != 'main'":                                          false,
+	} {
+		e := enforcedEntry()
+		e.compiled = cel.CompileUserRule(&v1alpha1.AdmissionRule{Spec: v1alpha1.AdmissionRuleSpec{Resource: "etcds", Expression: expression}})
+		store, objects := newOneEtcd()
+		all, _ := (&Auditor{Store: store, Objects: objects}).audit(t.Context(), []entry{e})
+		if got := all[e.object.Name].reason == "OnlyRequesters"; got != want {
+			t.Errorf("%s is left out of the audit: %t, want %t", expression, got, want)
+		}
+	}
 }
