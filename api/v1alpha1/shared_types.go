@@ -79,7 +79,8 @@ type EtcdMember struct {
 	// +optional
 	UnhealthySince metav1.Time `json:"unhealthySince,omitzero"`
 	// volumeDeleted is true if the member's PersistentVolume is Terminating or
-	// gone. A TalosCluster does not report it.
+	// gone, and for an ExternalEtcd also if its PVC is Terminating. A TalosCluster
+	// does not report it.
 	// +optional
 	VolumeDeleted bool `json:"volumeDeleted,omitempty"`
 }

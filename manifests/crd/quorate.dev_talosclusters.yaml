@@ -381,7 +381,8 @@ spec:
                     volumeDeleted:
                       description: |-
                         volumeDeleted is true if the member's PersistentVolume is Terminating or
-                        gone. A TalosCluster does not report it.
+                        gone, and for an ExternalEtcd also if its PVC is Terminating. A TalosCluster
+                        does not report it.
                       type: boolean
                   required:
                   - healthy

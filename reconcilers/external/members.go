@@ -201,6 +201,9 @@ func (c *check) isVolumeDeleted(ctx context.Context, pvcs []string) (bool, error
 		if pvc == nil || pvc.Spec.VolumeName == "" {
 			continue
 		}
+		if !pvc.DeletionTimestamp.IsZero() {
+			return true, nil
+		}
 		volume, err := cycle.Get[corev1.PersistentVolume](ctx, c.reconciler.Live, client.ObjectKey{Name: pvc.Spec.VolumeName})
 		if volume == nil || !volume.DeletionTimestamp.IsZero() {
 			return true, err

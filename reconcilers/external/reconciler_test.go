@@ -304,7 +304,12 @@ func TestDeletedVolumeIsReportedBeforeItsReservationEnds(t *testing.T) {
 	w := newWorld(t)
 	w.check(0)
 	must(t, w.Client.Delete(t.Context(), &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "etcd-1"}}))
-	if e := w.check(renewEvery); !e.Status.Members[1].VolumeDeleted || e.Status.Members[0].VolumeDeleted {
+	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "disk-etcd-2"}}
+	must(t, w.Client.Patch(t.Context(), pvc, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":["example.com/in-use"]}}`))))
+	must(t, w.Client.Delete(t.Context(), pvc))
+	e := w.check(renewEvery)
+	w.want(e, degraded, allHealthy)
+	if m := e.Status.Members; m[0].VolumeDeleted || !m[1].VolumeDeleted || !m[2].VolumeDeleted {
 		t.Errorf("got the members %+v", e.Status.Members)
 	}
 }

@@ -245,7 +245,7 @@ func faultsOf(members []v1alpha1.ExternalEtcdMember, replicas []string) (faults 
 		case m.Role != v1alpha1.RoleVoter:
 			faults = append(faults, name+" is a learner")
 		case m.VolumeDeleted:
-			faults = append(faults, "the PersistentVolume of "+name+" was deleted")
+			faults = append(faults, "the volume of "+name+" was deleted, so the member is not counted on until its pod is replaced")
 		}
 	}
 	for _, pod := range replicas {

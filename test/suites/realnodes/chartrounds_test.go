@@ -4,6 +4,7 @@ package realnodes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,8 +21,10 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/internal/testing/edits"
+	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/disrupt"
 )
 
@@ -133,12 +136,18 @@ func (c *chart) playRound(random *rand.Rand, duringUpdate bool) []disrupt.Answer
 	if len(disrupted) > 1 || len(disrupted) == 0 && !duringUpdate {
 		t.Errorf("requests for %v were admitted, but three members can spare exactly one", slices.Sorted(maps.Keys(disrupted)))
 	}
+	// No operator replaces a chart's member, so its owner restarts the pod of a deleted PVC. During an update, that has to wait its turn.
+	must(t, cluster.UntilStable(within(t, limit), "no Terminating PVC", func(ctx context.Context) error {
+		var pvcs corev1.PersistentVolumeClaimList
+		err := shared.Client.List(ctx, &pvcs, client.InNamespace(c.Namespace))
+		for _, pvc := range pvcs.Items {
+			if pvc.DeletionTimestamp != nil {
+				pod := disrupt.Request{Action: disrupt.DeletePod, Namespace: c.Namespace, Member: strings.TrimPrefix(pvc.Name, "data-")}
+				err = errors.Join(errNotYet, disrupt.Send(ctx, clientset(t), pod).Err)
+			}
+		}
+		return err
+	}))
 	c.settle()
-	// No operator replaces a chart's member, so its owner restarts the pod of a deleted PVC.
-	const terminating = "jsonpath={.items[?(@.metadata.deletionTimestamp)].metadata.name}"
-	for pvc := range strings.FieldsSeq(kubectl(t, "-n", c.Namespace, "get", "pvc", "-o", terminating)) {
-		admitted(t, c.Etcd, "delete pod "+strings.TrimPrefix(pvc, "data-"))
-		c.settle()
-	}
 	return answers
 }
