@@ -21,7 +21,9 @@ import (
 // checkedRules finds these problems in every new AdmissionRule, and warns of it.
 type checkedRules struct{ problems []cel.RuleProblem }
 
-func (r checkedRules) Check(context.Context, *v1alpha1.AdmissionRule) []cel.RuleProblem { return r.problems }
+func (r checkedRules) Check(context.Context, *v1alpha1.AdmissionRule) []cel.RuleProblem {
+	return r.problems
+}
 
 func (checkedRules) Warnings(*v1alpha1.AdmissionRule) []cel.RuleProblem {
 	return []cel.RuleProblem{{Field: "spec.expression", Message: "is always\n\ttrue"}}

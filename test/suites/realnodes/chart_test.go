@@ -145,14 +145,14 @@ func externalPage(t *testing.T) *manual.Page {
 }
 
 // protect applies the manifest of the manual.
-func (c *chart) protect(more ...string) *chart {
+func (c *chart) protect() *chart {
 	c.t.Helper()
 	text, err := externalPage(c.t).Example("start-the-protection", "yaml")
 	must(c.t, err)
 	if c.manner != "minimal" {
-		more = append(more, "  credentialsRef: {name: main-credentials}")
+		text += "  credentialsRef: {name: main-credentials}"
 	}
-	kubectlInput(c.t, strings.ReplaceAll(text, "milvus-etcd", c.Name)+strings.Join(more, "\n"), "-n", c.Namespace, "apply", "-f", "-")
+	kubectlInput(c.t, strings.ReplaceAll(text, "milvus-etcd", c.Name), "-n", c.Namespace, "apply", "-f", "-")
 	c.settle()
 	return c
 }
@@ -195,10 +195,10 @@ func (c *chart) follow(lines ...string) {
 	c.t.Helper()
 	for _, line := range lines {
 		words := strings.Fields(strings.NewReplacer("milvus-etcd", c.Name, "'", "").Replace(line))
-		if arguments := append(words[1:], "-n", c.Namespace); words[0] == "helm" {
-			helm(c.t, arguments...)
+		if words = append(words, "-n", c.Namespace); words[0] == "helm" {
+			helm(c.t, words[1:]...)
 		} else {
-			kubectl(c.t, arguments...)
+			kubectl(c.t, words[1:]...)
 		}
 	}
 }

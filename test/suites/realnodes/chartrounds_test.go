@@ -148,6 +148,21 @@ func (c *chart) playRound(random *rand.Rand, duringUpdate bool) []disrupt.Answer
 		}
 		return err
 	}))
+	if duringUpdate {
+		c.hurryUpdate()
+	}
 	c.settle()
 	return answers
+}
+
+// hurryUpdate changes the StatefulSet until it is updated, as the manual advises. Each event of another pod has doubled the pause
+// after which Kubernetes repeats a refused step.
+func (c *chart) hurryUpdate() {
+	must(c.t, cluster.Until(within(c.t, limit), "the rolling update", func(context.Context) error {
+		admitted(c.t, c.Etcd, fmt.Sprint("annotate --overwrite statefulset main example.com/retry=", time.Now().UnixNano()))
+		if result := try(c.t, c.Etcd, "rollout status statefulset/main --timeout=3s"); result.Code != 0 {
+			return fmt.Errorf("%w: %s", errNotYet, result.Stdout)
+		}
+		return nil
+	}))
 }

@@ -22,7 +22,7 @@ join() {
 }
 
 if members=$(list_members); then
-	[ -d /data/etcd/member ] && [ -n "$(own_id "$members")" ] || join
+	[ -d /data/etcd/member/wal ] && [ -n "$(own_id "$(echo "$members" | grep -v unstarted)")" ] || join
 elif [ "$ordinal" -gt 2 ] && [ ! -d /data/etcd/member ]; then
 	join
 fi
