@@ -227,7 +227,7 @@ func (l *life) deleteIfAdmitted(g *admission, o client.Object) {
 	}
 	verdict := g.engine.Judge(l.t.Context(), &cel.Request{
 		Operation: cel.Delete, Resource: "v1/" + strings.ToLower(reflect.TypeOf(o).Elem().Name()) + "s", OldObject: content(o),
-		Live: map[string]any{"etcd": content(l.etcd()), "pods": pods, "pvcs": pvcs}, Now: l.clock.Now(),
+		Live: map[string]any{"etcd": content(l.etcd()), "pods": pods, "pvcs": pvcs, "external": nil, "statefulSet": nil}, Now: l.clock.Now(),
 	})
 	if verdict.Outcome != cel.Allow {
 		l.fatal(fmt.Sprintf("the status advises a deletion that is refused: %+v", verdict.Findings))

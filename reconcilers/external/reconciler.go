@@ -80,7 +80,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, err
 	}
 	if object == nil {
-		r.logins.LoadAndDelete(request.NamespacedName)
+		r.logins.Delete(request.NamespacedName) //nolint:forbidigo // This is a map in memory.
 		r.Metrics.forget(request.NamespacedName)
 		r.router.wake()
 		return reconcile.Result{}, nil

@@ -43,7 +43,7 @@ func TestProbeIsAllowedWithAWarning(t *testing.T) {
 			t.Errorf("layer %s: %+v", name, v)
 		}
 	}
-	if len(expected.Policies) == 0 || len(expected.CRDs) != 9 || !slices.Equal(expected.Minors, []int{33, 34, 35, 36, 37}) {
+	if len(expected.Policies) == 0 || len(expected.CRDs) != 10 || !slices.Equal(expected.Minors, []int{33, 34, 35, 36, 37}) {
 		t.Errorf("%d policies, %d CRDs, minors %v", len(expected.Policies), len(expected.CRDs), expected.Minors)
 	}
 }

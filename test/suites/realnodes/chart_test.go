@@ -63,6 +63,14 @@ func installChart(t *testing.T, namespace, manner string) *chart {
 	namespace = "chart-" + namespace
 	newNamespace(t, namespace, nil)
 	t.Cleanup(func() { kubectlLater(t, "-n", namespace, "delete", "externaletcds", "--all") })
+	t.Cleanup(func() {
+		if t.Failed() {
+			for _, line := range []string{"get pods,pvc -o wide", "logs --prefix --tail=8 -l app.kubernetes.io/name=etcd"} {
+				result, _ := shared.Kubectl(context.Background(), "", append(strings.Fields(line), "-n", namespace)...)
+				t.Log(result.Stdout, result.Stderr)
+			}
+		}
+	})
 	c := &chart{t: t, manner: manner, values: []string{"--values", filepath.Join(chartFolder(), manner+".yaml")}}
 	c.Etcd = realnode.Etcd{Cluster: shared, Namespace: namespace, Name: "main", WritesEvery: 100 * time.Millisecond, Reload: c}
 	if manner == "certified" {

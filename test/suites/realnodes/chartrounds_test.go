@@ -148,15 +148,13 @@ func (c *chart) playRound(random *rand.Rand, duringUpdate bool) []disrupt.Answer
 		}
 		return err
 	}))
-	if duringUpdate {
-		c.hurryUpdate()
-	}
+	c.hurryUpdate()
 	c.settle()
 	return answers
 }
 
-// hurryUpdate changes the StatefulSet until it is updated, as the manual advises. Each event of another pod has doubled the pause
-// after which Kubernetes repeats a refused step.
+// hurryUpdate changes the StatefulSet until it has all its pods, as the manual advises. Each event of a pod has doubled the pause
+// after which Kubernetes repeats a refused step, or the creation of a pod whose PVC was still Terminating.
 func (c *chart) hurryUpdate() {
 	must(c.t, cluster.Until(within(c.t, limit), "the rolling update", func(context.Context) error {
 		admitted(c.t, c.Etcd, fmt.Sprint("annotate --overwrite statefulset main example.com/retry=", time.Now().UnixNano()))
