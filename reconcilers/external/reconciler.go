@@ -106,8 +106,7 @@ func (c *check) writeStatus(ctx context.Context) error {
 	c.AgainWithin(usual)
 	ready := meta.FindStatusCondition(c.object.Status.Conditions, v1alpha1.ConditionReady)
 	isNew := c.reconciler.Clock.Since(ready.LastTransitionTime.Time) < unsettledFor
-	isSettled := ready.Reason == v1alpha1.ReasonAsAsked || ready.Reason == v1alpha1.ReasonHibernated
-	if isNew && !isSettled {
+	if isNew && ready.Reason != v1alpha1.ReasonAsAsked && len(c.pods) > 0 {
 		c.AgainWithin(unsettled)
 	}
 	if !isCurrent { // The router reads the stored status.

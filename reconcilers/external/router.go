@@ -3,7 +3,7 @@ package external
 import (
 	"context"
 	"fmt"
-	"reflect"
+	"slices"
 	"sync"
 	"time"
 
@@ -105,7 +105,8 @@ func (r *router) outcomeOf(e *v1alpha1.ExternalEtcd) (_ external.Outcome, isCurr
 	route, ok := external.RouteOf(e)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if outcome := r.outcomes[e.UID]; !ok || reflect.DeepEqual(outcome.Keys, route.Keys) && outcome.IsWarning == route.IsWarning {
+	outcome := r.outcomes[e.UID]
+	if !ok || slices.Equal(outcome.Keys, route.Keys) && slices.Equal(outcome.Pods, route.Pods) && outcome.IsWarning == route.IsWarning {
 		return outcome, true
 	}
 	return external.Outcome{Err: r.err}, false

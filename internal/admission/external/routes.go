@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/admission/components"
@@ -38,6 +39,8 @@ type Route struct {
 	Created   time.Time
 	// Keys are the namespace and the name of the StatefulSet, and those of its pods and PVCs without their ordinals.
 	Keys []string
+	// Pods names the replicas and the members' pods. Admission counts on no other pod.
+	Pods []string
 	// IsWarning is set if requests are admitted with a warning.
 	IsWarning bool
 }
@@ -50,7 +53,20 @@ func RouteOf(e *v1alpha1.ExternalEtcd) (_ Route, ok bool) {
 	for _, key := range append(PVCsOf(e, name+"-"), name+"-", name) {
 		r.Keys = append(r.Keys, e.Namespace+"/"+key)
 	}
-	return r, e.Status.StatefulSet != nil
+	if e.Status.StatefulSet == nil {
+		return r, false
+	}
+	for i := range e.Status.StatefulSet.Replicas {
+		r.Pods = append(r.Pods, fmt.Sprint(name, "-", i))
+	}
+	for _, m := range e.Status.Members {
+		if m.Pod != "" && !slices.Contains(r.Pods, m.Pod) {
+			r.Pods = append(r.Pods, m.Pod)
+		}
+	}
+	// Kubernetes cannot create a pod with such a name, and would refuse the selector of all ExternalEtcds for it.
+	r.Pods = slices.DeleteFunc(r.Pods, func(pod string) bool { return len(validation.IsValidLabelValue(pod)) > 0 })
+	return r, true
 }
 
 // Outcome is what Apply has done with a Route.
@@ -74,7 +90,7 @@ func (m *Matcher) Apply(webhooks []admissionregistrationv1.ValidatingWebhook, ro
 	var denied, warned []Route
 	for _, r := range routes {
 		o := Outcome{Route: r, IsDowngraded: !has(objectsWebhook)}
-		switch size := len(listOf(r.Keys)); {
+		switch size := len(listOf(slices.Concat(r.Keys, r.Pods))); {
 		case !has(warningsWebhook):
 			o.Err = ErrOff
 		case !isAllowed.Matches(labels.Set{corev1.LabelMetadataName: r.Namespace}):
@@ -133,12 +149,13 @@ func allowedNamespaces(webhooks []admissionregistrationv1.ValidatingWebhook) lab
 // because the API server evaluates all of them even after one was false.
 func (m *Matcher) set(w *admissionregistrationv1.ValidatingWebhook, routes []Route, hasVolumes bool) {
 	w.Rules, w.MatchConditions, w.NamespaceSelector, w.ObjectSelector = nil, nil, &metav1.LabelSelector{}, &metav1.LabelSelector{}
-	if len(routes) == 0 {
-		return
-	}
-	var namespaces, keys, conditions []string
+	var namespaces, keys, pods, conditions []string
 	for _, r := range routes {
-		namespaces, keys = append(namespaces, r.Namespace), append(keys, r.Keys...)
+		namespaces, keys, pods = append(namespaces, r.Namespace), append(keys, r.Keys...), append(pods, r.Pods...)
+	}
+	isForPods := w.Name == podsWebhook || w.Name == rolloutsWebhook
+	if len(routes) == 0 || isForPods && len(pods) == 0 {
+		return
 	}
 	for _, group := range m.groups[w.Name] {
 		if hasVolumes || !group.isForVolumes {
@@ -146,10 +163,12 @@ func (m *Matcher) set(w *admissionregistrationv1.ValidatingWebhook, routes []Rou
 		}
 	}
 	w.NamespaceSelector.MatchExpressions = []metav1.LabelSelectorRequirement{
-		{Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpIn, Values: slices.Compact(slices.Sorted(slices.Values(namespaces)))},
+		{Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpIn, Values: sortedSet(namespaces)},
 	}
-	if w.Name == podsWebhook || w.Name == rolloutsWebhook {
-		w.ObjectSelector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: PodNameLabel, Operator: metav1.LabelSelectorOpExists}}
+	if isForPods {
+		w.ObjectSelector.MatchExpressions = []metav1.LabelSelectorRequirement{
+			{Key: PodNameLabel, Operator: metav1.LabelSelectorOpIn, Values: sortedSet(pods)},
+		}
 	}
 	key := keyOfObject
 	if w.Name == evictionsWebhook {
@@ -158,9 +177,11 @@ func (m *Matcher) set(w *admissionregistrationv1.ValidatingWebhook, routes []Rou
 	w.MatchConditions = []admissionregistrationv1.MatchCondition{{
 		Name: "protected-by-an-external-etcd",
 		Expression: fmt.Sprintf("(%s) in %s\n&& %s\n&& (%s)",
-			key, listOf(slices.Compact(slices.Sorted(slices.Values(keys)))), m.common, strings.Join(conditions, "\n|| ")),
+			key, listOf(sortedSet(keys)), m.common, strings.Join(conditions, "\n|| ")),
 	}}
 }
 
 // listOf needs no escaping, because the API server has checked each name.
 func listOf(keys []string) string { return "['" + strings.Join(keys, "', '") + "']" }
+
+func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

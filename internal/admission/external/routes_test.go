@@ -21,7 +21,7 @@ func externalEtcd(namespace, name string, action v1alpha1.ExternalEtcdAction) *v
 	return &v1alpha1.ExternalEtcd{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, UID: types.UID(namespace + "/" + name)},
 		Spec:       v1alpha1.ExternalEtcdSpec{StatefulSetRef: v1alpha1.LocalRef{Name: name}, Action: action},
-		Status:     v1alpha1.ExternalEtcdStatus{StatefulSet: &v1alpha1.ExternalStatefulSet{ClaimTemplates: []string{"data", "wal"}}},
+		Status:     v1alpha1.ExternalEtcdStatus{StatefulSet: &v1alpha1.ExternalStatefulSet{Replicas: 1, ClaimTemplates: []string{"data", "wal"}}},
 	}
 }
 
@@ -85,6 +85,20 @@ func TestWebhooksMatchNothingWithoutAnExternalEtcdOfTheirAction(t *testing.T) {
 	}
 }
 
+func TestPodsAreSelectedByName(t *testing.T) {
+	e := externalEtcd("shop", "etcd", v1alpha1.ExternalDeny)
+	e.Status.Members = []v1alpha1.ExternalEtcdMember{{Pod: "etcd-0"}, {Pod: "etcd-100"}, {}}
+	r, _ := RouteOf(e)
+	tooLong := route("shop", strings.Repeat("x", 63), v1alpha1.ExternalDeny)
+	webhooks, _ := apply(t, allWebhooks, r, tooLong)
+	if got := webhooks[0].ObjectSelector.MatchExpressions[0].Values; !slices.Equal(got, []string{"etcd-0", "etcd-100"}) {
+		t.Errorf("the webhook selects the pods %q", got)
+	}
+	if webhooks, _ = apply(t, allWebhooks, tooLong); len(webhooks[0].Rules) > 0 || len(webhooks[1].Rules) == 0 {
+		t.Error("without pods, the webhook for pods must match nothing, and the one for volumes as before")
+	}
+}
+
 func TestVolumesAreMatchedOnlyWhereThePlatformAllowsIt(t *testing.T) {
 	for want, names := range map[bool][]string{false: allWebhooks, true: append(slices.Clone(allWebhooks), components.VolumeWebhook)} {
 		webhooks, _ := apply(t, names, route("shop", "etcd", v1alpha1.ExternalDeny))
@@ -121,7 +135,7 @@ func TestNoNamespaceCrowdsOutAnotherOrAnOlderProtection(t *testing.T) {
 		t.Errorf("got %v for another namespace, %v for the oldest and %v for the newest of the first",
 			outcomes[late.UID].Err, outcomes[routes[0].UID].Err, outcomes[routes[999].UID].Err)
 	}
-	if size := len(webhooks[1].MatchConditions[0].Expression); size < maxListed || size >= 100_000 {
+	if size := len(webhooks[1].MatchConditions[0].Expression); size < maxListed*3/4 || size >= 100_000 {
 		t.Errorf("the condition has %d characters", size)
 	}
 
