@@ -51,7 +51,7 @@ GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/polic
 # --- Start here
 
 .PHONY: demo
-demo: control-plane ## Show admission refusals on a real API server, then scale a real etcd cluster
+demo: control-plane ## Show refusals, a scale-in and a protected chart, with a real API server and real etcd members
 	@$(call demo,demo)
 
 .PHONY: test
@@ -84,6 +84,10 @@ generate: ## Generate the deep copy functions, CRDs, policies, manifests and ref
 verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows ## Check generated files, formatting, modules, vet, lint and workflows
 
 # --- More demos (a demo fails if a result is not as expected)
+
+.PHONY: demo-checks
+demo-checks: control-plane
+	@$(call demo,demo) -checks
 
 .PHONY: demo-talos
 demo-talos: control-plane

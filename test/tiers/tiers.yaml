@@ -289,6 +289,7 @@ targets:
   - {make: test-histories, minutes: 15}
   - {make: test-race-backup, minutes: 20} # most of it compiles with instrumentation
   - {make: demo, minutes: 2}
+  - {make: demo-checks, minutes: 1}
   - {make: demo-talos, minutes: 2}
   - {make: demo-restore, minutes: 2}
   - {make: test-oldest, minutes: 20}

@@ -15,8 +15,8 @@ import (
 )
 
 // deleteTogether sends the three deletions from one client. Three kubectl processes can start too far apart to race.
-func (m *members) deleteTogether(ctx context.Context) error {
-	alice, err := m.world.Access(world.Alice)
+func (s *story) deleteTogether(ctx context.Context) error {
+	alice, err := s.world.Access(world.Alice)
 	if err != nil {
 		return err
 	}
@@ -24,39 +24,39 @@ func (m *members) deleteTogether(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := m.awaitReadyPods(ctx, 3); err != nil {
+	if err := s.awaitReadyPods(ctx, plantName, 3); err != nil {
 		return err
 	}
 	var requests []disrupt.Request
 	for i := range 3 {
-		requests = append(requests, disrupt.Request{Action: disrupt.DeletePod, Namespace: plantNamespace, Member: podName(i)})
+		requests = append(requests, disrupt.Request{Action: disrupt.DeletePod, Namespace: plantNamespace, Member: podName(plantName, i)})
 	}
 	admitted, refused := 0, 0
 	for _, answer := range disrupt.SendTogether(ctx, client, requests) {
 		if answer.Err == nil {
 			admitted++
-			m.say(answer.String())
+			s.say(answer.String())
 			continue
 		}
 		if answer.IsRefused() {
 			refused++
 		}
-		m.say(fmt.Sprintf("%s: %v", answer.Request, answer.Err))
+		s.say(fmt.Sprintf("%s: %v", answer.Request, answer.Err))
 	}
 	var wrong error
 	if admitted != 1 || refused != 2 {
 		wrong = fmt.Errorf("%d were admitted, and %d refused by that rule", admitted, refused)
 	}
-	return errors.Join(wrong, m.awaitReadyPods(ctx, 3), m.settled(ctx, 3))
+	return errors.Join(wrong, s.awaitReadyPods(ctx, plantName, 3), s.awaitVoters(ctx, 3))
 }
 
-func podName(ordinal int) string { return fmt.Sprint(plantName, "-", ordinal) }
+func podName(statefulSet string, ordinal int) string { return fmt.Sprint(statefulSet, "-", ordinal) }
 
 // awaitReadyPods reads the pods, because the Etcd's status can be ahead of their readiness, or older than a deletion.
-func (m *members) awaitReadyPods(ctx context.Context, count int) error {
+func (s *story) awaitReadyPods(ctx context.Context, statefulSet string, count int) error {
 	return cluster.UntilStable(ctx, fmt.Sprintf("%d ready pods", count), func(ctx context.Context) error {
 		for i := range count {
-			pod, err := m.client.CoreV1().Pods(plantNamespace).Get(ctx, podName(i), metav1.GetOptions{})
+			pod, err := s.client.CoreV1().Pods(plantNamespace).Get(ctx, podName(statefulSet, i), metav1.GetOptions{})
 			if err != nil {
 				return err
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/test/harness/world/script"
 )
 
-// TestDemo plays the demonstration.
+// TestDemo plays the checks that make demo-checks shows.
 //
 // covers, B-1, B-17, C-1, C-2, C-6
 func TestDemo(t *testing.T) {
