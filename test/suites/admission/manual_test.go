@@ -30,7 +30,7 @@ func TestManifestsInTheManual(t *testing.T) {
 	count := 0
 	for _, page := range pages {
 		for _, block := range page.Blocks {
-			manifests := manifestsIn(t, page.Path, block)
+			manifests := manifestsIn(t, shared.Root, page.Path, block)
 			if len(manifests) == 0 {
 				continue
 			}
@@ -47,7 +47,8 @@ func TestManifestsInTheManual(t *testing.T) {
 	}
 }
 
-func manifestsIn(t *testing.T, page string, block manual.Block) []map[string]any {
+// manifestsIn returns a block's manifests. A fragment is merged into the sample of its kind under root.
+func manifestsIn(t *testing.T, root, page string, block manual.Block) []map[string]any {
 	t.Helper()
 	var text string
 	switch fragment := fragmentOf.FindStringSubmatch(block.Text); {
@@ -56,7 +57,7 @@ func manifestsIn(t *testing.T, page string, block manual.Block) []map[string]any
 	case hereDocument.MatchString(block.Text):
 		text = hereDocument.FindStringSubmatch(block.Text)[1]
 	case fragment != nil:
-		return []map[string]any{mergeInto(sample(t, fragment[1]), decode(t, block.Text))}
+		return []map[string]any{mergeInto(sample(t, root, fragment[1]), decode(t, block.Text))}
 	case startOfKind.MatchString(block.Text) && !otherFile.MatchString(block.Text):
 		text = block.Text
 	case block.Language == "yaml" && !otherFile.MatchString(block.Text):
@@ -83,7 +84,7 @@ func createWithReferences(t *testing.T, page, ns string, manifest map[string]any
 	kind, _ := manifest["kind"].(string)
 	objects := []map[string]any{}
 	for _, referenced := range references[kind] {
-		objects = append(objects, sample(t, referenced))
+		objects = append(objects, sample(t, shared.Root, referenced))
 	}
 	for i, object := range append(objects, manifest) {
 		metadata, _ := object["metadata"].(map[string]any)
@@ -101,9 +102,9 @@ func createWithReferences(t *testing.T, page, ns string, manifest map[string]any
 	}
 }
 
-func sample(t *testing.T, kind string) map[string]any {
+func sample(t *testing.T, root, kind string) map[string]any {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(shared.Root, "manifests", "samples", strings.ToLower(kind)+".yaml"))
+	text, err := os.ReadFile(filepath.Join(root, "manifests", "samples", strings.ToLower(kind)+".yaml"))
 	must(t, err)
 	return decode(t, string(text))
 }

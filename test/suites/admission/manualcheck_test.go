@@ -18,7 +18,7 @@ func TestManualPassesStrictCheck(t *testing.T) {
 	passed := 0
 	for _, page := range pages {
 		for i, block := range page.Blocks {
-			manifests := manifestsIn(t, page.Path, block)
+			manifests := manifestsIn(t, shared.Root, page.Path, block)
 			if len(manifests) == 0 {
 				continue
 			}
