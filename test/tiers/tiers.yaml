@@ -76,7 +76,7 @@ packages:
       TestSweep: 9
       TestTwoBackupsShareAPrefix: 9
       TestUpgradeFromFirstRelease: 18
-      TestUpgradeFromLatestRelease: 12
+      TestUpgradeFromLatestRelease: 15
       TestUpkeepOfSpace: 6
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5

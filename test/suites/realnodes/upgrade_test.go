@@ -57,7 +57,7 @@ func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, latestRelease) 
 func TestUpgradeFromFirstRelease(t *testing.T) { upgradeFrom(t, firstRelease) }
 
 // upgradeFrom installs a released commit and applies today's manifests over it. The Etcd must
-// keep every member and every key.
+// keep every member and every key, and the changelog's upgrade steps must work.
 func upgradeFrom(t *testing.T, released string) {
 	source := checkout(t, released)
 	removeQuorate(t)
@@ -79,13 +79,15 @@ func upgradeFrom(t *testing.T, released string) {
 	e.Reload = asItIs{e}
 	w := written(t, e)
 	goesOn(t, w, 100)
-	stillSecured, awaitRestore, stillRecorded := func() {}, func() {}, func() {}
-	if released != firstRelease { // That release writes no Secrets, and backs up no Etcd.
+	stillSecured, awaitRestore, stillRecorded, followSteps := func() {}, func() {}, func() {}, func() {}
+	if released != firstRelease { // That release writes no Secrets, backs up no Etcd, and has no AdmissionRules.
 		stillSecured = startSecured(t)
 		restored := ordersIn(t, "restored-from-"+released)
 		snapshot := backUpContinuously(t, restored)
 		stillRecorded = recordControlPlane(t)
+		enforceReleasedRule(t, source, e)
 		awaitRestore = interruptRestore(t, restored, snapshot)
+		followSteps = func() { followUpgradeSteps(t, e, restored) }
 	}
 
 	stopProbing := probeSafeRequests(t, e)
@@ -110,6 +112,7 @@ func upgradeFrom(t *testing.T, released string) {
 	refused(t, e, "delete etcd main --dry-run=server", "deletion-protection")
 	stillSecured()
 	stillRecorded()
+	followSteps()
 	closeOpenEtcd(t, e, w)
 }
 
