@@ -10,7 +10,7 @@ import (
 
 // Two requests can be admitted on the same live state, so the manual has to say what then happens for each such rule.
 func TestEachLiveRuleHasItsRace(t *testing.T) {
-	const page = "docs/operate/races.md"
+	const page = "docs/development/races.md"
 	text, err := os.ReadFile("../" + page)
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/guard"
 )
 
-// This file tests the rows of docs/operate/races.md for EtcdOperations and for the rule only-good-copy.
+// This file tests the rows of docs/development/races.md for EtcdOperations and for the rule only-good-copy.
 
 // wantAdmitted fails unless the rules let an administrator create the operation now.
 func (l *life) wantAdmitted(op *v1alpha1.EtcdOperation) {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/lease"
 )
 
-// This file tests the rows of docs/operate/races.md for TalosMachines.
+// This file tests the rows of docs/development/races.md for TalosMachines.
 
 var clusterKey = types.NamespacedName{Namespace: "default", Name: "quay"}
 

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// This file tests the rows of docs/operate/races.md for TalosOperations.
+// This file tests the rows of docs/development/races.md for TalosOperations.
 
 // newPreparingBench returns a bench whose reconciler uses the real Preparer.
 func newPreparingBench(t *testing.T, more ...client.Object) *bench {

@@ -15,7 +15,7 @@ import (
 )
 
 // CEL's type checker cannot be interrupted. Its time grows with the square of an expression's size, and with the cube of
-// a type's size, which each use of {x: x} can double. docs/policies.md states these limits.
+// a type's size, which each use of {x: x} can double. docs/gate/rules.md states these limits.
 const (
 	maxSize      = 4000
 	maxTypeSize  = 16

@@ -1,5 +1,5 @@
 // Package casefile reads the test cases of rules, turns a case into a request, and compares a verdict with what the case expects.
-// docs/policy-cases.md describes the files.
+// docs/gate/test-rules.md describes the files.
 package casefile
 
 import (

@@ -1,4 +1,4 @@
-// Package manifestcheck judges manifests as an API server would, and reports what it could not judge. docs/policy-check.md says
+// Package manifestcheck judges manifests as an API server would, and reports what it could not judge. docs/gate/check-manifests.md says
 // what it covers.
 package manifestcheck
 

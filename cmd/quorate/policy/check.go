@@ -29,15 +29,24 @@ rules. No cluster is needed.
 FILE is a file, a directory with the .yaml, .yml and .json files in and below it, or
 - for standard input. CRDs, Namespaces, bound policies, parameters, AdmissionRules
 and a rule's live objects among the files are used to check the other objects.
+Names that begin with a dot, test cases, and testdata among the rules are not read.
+An empty input is an error. Output of helm template is reported under each template's
+name, with the lines after rendering, which can differ from the template's.
 
 Each manifest is checked as a creation, or as an update if --old has an object of
 the same kind, namespace and name. With --prune, an object that is only in --old is
-checked as a deletion.
+checked as a deletion. An update may keep an invalid value that it does not change.
+An old object's status is used only if it has metadata.uid or resourceVersion.
+metadata.generation is derived as in the API server.
 
 --rules adds AdmissionRules, rule files, ValidatingAdmissionPolicies, bindings,
 parameters and CRDs. What cannot be checked is listed as skipped. A skip that a file
 or a flag could resolve fails the check if it concerns a rule, a policy or one of
 Quorate's objects. With --strict, it also fails for any other object.
+
+A parameter among the manifests replaces the one in --rules with the same namespace
+and name. A policy without a binding denies in all namespaces, and uses only the
+parameters in --rules. Such a parameter is found from every namespace if it has none.
 
 Exit codes: 0 success, 1 a manifest was refused, a file is invalid or a skip failed
 the check, 2 usage error.`

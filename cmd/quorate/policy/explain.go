@@ -46,7 +46,10 @@ the parts of the expression that decided it with an asterisk (*). Give the reque
 in one of two ways:
 
   -f FILE --case NAME     a test case; RULE is then optional
-  --old FILE --new FILE   an update; --old alone is a deletion, --new alone a creation`
+  --old FILE --new FILE   an update; --old alone is a deletion, --new alone a creation
+
+With --old and --new, facts follow from the status in --old, and no live object
+exists. The verdict is skip if the rule's selector or match excludes the request.`
 
 func newExplainCommand() *cobra.Command {
 	o := explainOptions{cluster: cli.NewConfigFlags()}

@@ -49,7 +49,10 @@ gets a kustomization.yaml. The output is reproducible. Files from an earlier run
 that are no longer generated are removed; other files are not touched.
 
 If no rule uses the crd layer, you can omit --crds and --crd-out. Nothing is
-generated for AdmissionRules, or for rules whose only layer is the webhook.`,
+generated for AdmissionRules, or for rules whose only layer is the webhook.
+
+For the condition of --condition-out to be safe, a rule that reads oldSelf must allow
+an update that changes nothing.`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (o.crds == "") != (o.crdOut == "") || o.vapOut == "" {

@@ -36,6 +36,15 @@ policy.yaml, which sets the API group, the CRDs and the controller's user name. 
 directory can also contain AdmissionRules, CRDs and ValidatingAdmissionPolicies as
 plain manifests.
 
+Every .yaml file is read, and a .yml or .json file if it has such content. Files are
+UTF-8, or UTF-16 with a byte order mark. A rule, case or settings file holds one
+document, whose top-level fields that begin with x- can hold anchors. Aliases can
+add 4 MiB to a file, or 20 times its size if that is more.
+
+Costs are estimated as in Kubernetes 1.37. The time zone Local is UTC. Your machine's
+database of time zones takes precedence over the built-in one, so test in Quorate's
+image if a zone's daylight saving time has changed lately.
+
 --coverage lists every condition that was never true or never false in any test
 case. --mutate makes one small change to a rule at a time, and lists the changes
 that no test case detects.

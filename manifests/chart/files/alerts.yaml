@@ -34,7 +34,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a deleted PVC or PersistentVolume, whose data may be lost when its pod stops.
       runbook: Do not delete this Etcd's pods or drain their nodes. ERR_VOLUME_TERMINATING in status.lastErrors reports whether Quorate can replace the member automatically.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/protection.md#if-a-pvc-is-deleted-anyway
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/protection.md#if-a-pvc-is-deleted-anyway
   - alert: QuorateDataDisputed
     expr: max by (namespace, etcd) (quorate_etcd_data_disputed) == 1
     for: 1m
@@ -106,7 +106,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has an object whose protection has been turned off for more than a day.
       runbook: Run quorate status etcd/{{ $labels.etcd }} -n {{ $labels.namespace }}. It lists each object with quorate.dev/skip-protection, and the command that removes the annotation.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/overrides.md#find-the-overrides-in-force
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/overrides.md#find-the-overrides-in-force
   - alert: QuorateBlocked
     expr: max by (namespace, etcd) (quorate_etcd_blocked) == 1
     for: 15m
@@ -124,7 +124,7 @@ groups:
       summary: Objects in namespace {{ $labels.namespace }} violate AdmissionRule {{ $labels.rule }}.
       runbook: The rule's status.violations names the objects, and their RulesViolated condition says what to change.
       command: kubectl describe admissionrule {{ $labels.rule }}
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/policies.md#find-the-objects-that-violate-a-rule
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/rules.md#find-the-objects-that-violate-a-rule
   - alert: QuorateNoBackup
     expr: max by (namespace, etcd) (quorate_etcd_quorate) unless max by (namespace, etcd) (quorate_etcdbackup_info)
     for: 60m
@@ -302,7 +302,7 @@ groups:
       summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} has lost quorum and cannot accept writes.
       runbook: Check the Quorate condition, and bring back the StatefulSet's pods. Quorate does not repair this cluster. Do not delete any PVC.
       command: &externaletcd quorate status externaletcd/{{ $labels.externaletcd }} -n {{ $labels.namespace }}
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/external.md#restart-or-restore-a-broken-cluster
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#restart-or-restore-a-broken-cluster
   - alert: QuorateExternalNotProtected
     expr: max by (namespace, externaletcd) (quorate_externaletcd_protected) == 0
     for: 15m
@@ -311,7 +311,7 @@ groups:
       summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} is not protected from requests that would lose its quorum.
       runbook: Check the Protected condition. It says whether the StatefulSet is missing, the members are unknown, or the webhook is not asked.
       command: *externaletcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/external.md#start-the-protection
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#start-the-protection
   - alert: QuorateExternalMemberUnhealthy
     # Some charts remove a member as it stops, which leaves no unhealthy member. A cluster of one or two has never had a margin.
     expr: >-
@@ -324,7 +324,7 @@ groups:
       summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} has an unhealthy member, or can no longer tolerate a failure.
       runbook: Check the Ready condition, which names the pods, and then their logs. Restarts and node drains wait if they would lose the quorum.
       command: *externaletcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/external.md#what-is-refused
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#what-is-refused
   - alert: QuorateTalosNoQuorum
     expr: max by (namespace, taloscluster) (quorate_taloscluster_quorate) == 0
     for: 2m

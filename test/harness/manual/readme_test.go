@@ -78,7 +78,7 @@ func TestREADMEQuotesItsFiles(t *testing.T) {
 
 // TestPageOnPolicies runs the commands of that page, and compares their output.
 func TestREADMERunsARulesCasesAsThePageOnPolicies(t *testing.T) {
-	readme, page := readPages(t)["README.md"], readPages(t)["docs/policies.md"]
+	readme, page := readPages(t)["README.md"], readPages(t)["docs/gate/rules.md"]
 	for i, language := range []string{"sh", "text"} {
 		shown, err := readme.Example("write-and-test-your-own-rule", language)
 		if err != nil {

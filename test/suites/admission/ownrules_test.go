@@ -154,7 +154,7 @@ func testCommandsKnowTheRule(t *testing.T, ns string) {
 // TestPageOnPolicies runs the sh blocks of the page in an empty folder, and compares each text block
 // with what the preceding commands print.
 func TestPageOnPolicies(t *testing.T) {
-	page, err := manual.Read(shared.Root, "docs/policies.md")
+	page, err := manual.Read(shared.Root, "docs/gate/rules.md")
 	must(t, err)
 	t.Cleanup(func() { removeRules(t) })
 	ns, dir, tools := namespace(t), t.TempDir(), t.TempDir()

@@ -21,7 +21,7 @@ import (
 
 // refusalsBlock returns the first block of a language from the page on refusals.
 func refusalsBlock(root, language string) (string, error) {
-	page, err := manual.Read(root, "docs/refusals.md")
+	page, err := manual.Read(root, "docs/gate/overrides.md")
 	if err != nil {
 		return "", err
 	}

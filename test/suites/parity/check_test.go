@@ -28,7 +28,7 @@ import (
 
 const checkRules = "testdata/check/rules.yaml"
 
-// The reasons for which docs/policy-check.md says that a cluster can refuse what the check passes.
+// The reasons for which docs/gate/check-manifests.md says that a cluster can refuse what the check passes.
 const (
 	builtInDefaults = "Defaults of built-in kinds"
 	builtInValues   = "Values of built-in kinds"
@@ -36,7 +36,7 @@ const (
 
 // TestPolicyCheck sends the same requests to the API server, as dry runs, and to policy check --strict.
 func TestPolicyCheck(t *testing.T) {
-	manual, err := os.ReadFile(filepath.Join(shared.Root, "docs", "policy-check.md"))
+	manual, err := os.ReadFile(filepath.Join(shared.Root, "docs", "gate", "check-manifests.md"))
 	must(t, err)
 	for _, reason := range []string{builtInDefaults, builtInValues} {
 		if !strings.Contains(string(manual), "| "+reason+" |") {

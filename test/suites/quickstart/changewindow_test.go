@@ -23,7 +23,7 @@ func TestChangeWindow(t *testing.T) {
 	must(t, err)
 	prefix := fmt.Sprintf("cd %q && PATH=%q:$PATH && ", t.TempDir(), filepath.Dir(cli))
 	isExceptionInForce := false
-	followPage(t, node, "docs/change-window.md", func(command string) string {
+	followPage(t, node, "docs/gate/change-window.md", func(command string) string {
 		switch {
 		case strings.HasPrefix(command, "sleep "):
 			awaitExpiry(t, node)

@@ -147,7 +147,7 @@ func (c *chart) checkMembers(ctx context.Context, want int) error {
 }
 
 func externalPage(t *testing.T) *manual.Page {
-	page, err := manual.Read(shared.Root(), "docs/etcd/external.md")
+	page, err := manual.Read(shared.Root(), "docs/gate/external.md")
 	must(t, err)
 	return &page
 }

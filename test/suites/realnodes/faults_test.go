@@ -95,7 +95,7 @@ func TestANodeIsDrained(t *testing.T) {
 // drainFlagsOfManual returns the flags in the manual's first example of a drain.
 func drainFlagsOfManual(t *testing.T) []string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "etcd", "protection.md"))
+	page, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "gate", "protection.md"))
 	must(t, err)
 	example := regexp.MustCompile("(?m)(?:^|^\\$ |`)kubectl drain [^\\s`]+([^`\n]*)").FindSubmatch(page)
 	if example == nil {

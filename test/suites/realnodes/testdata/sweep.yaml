@@ -1,5 +1,5 @@
 # What each mutating request does to an Etcd. TestSweep finds the Etcd's objects and their verbs at the API server, and
-# fails unless these rows cover exactly those. docs/etcd/protection.md summarizes the result.
+# fails unless these rows cover exactly those. docs/gate/protection.md summarizes the result.
 #
 #   resources  plurals, with their API groups and subresources
 #   names      a regular expression that limits the row to some objects; the Etcd is called main
