@@ -28,7 +28,9 @@ type Auth struct {
 	RootPasswordSecretRef LocalRef `json:"rootPasswordSecretRef,omitzero"`
 	// users are the etcd users of your applications, at most 64. The controller
 	// writes the credentials of each into the Secret NAME-quorate-user-USER, and
-	// revokes them when the user is removed from this list.
+	// revokes them when the user is removed from this list. A restore waits until
+	// the users are set again, at most for the progress deadline. With your own
+	// certificates, deleting a user's Secret resets its username to the name here.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64

@@ -186,7 +186,8 @@ type StorageSpec struct {
 	// +kubebuilder:validation:MaxLength=32
 	Size *resource.Quantity `json:"size,omitempty"`
 	// class is the StorageClass of the PVCs. Defaults to the cluster's default
-	// StorageClass. A change applies only to volumes that are created later.
+	// StorageClass. A change applies only to volumes that are created later, and
+	// to PVCs that are not bound yet, unless those are being restored.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253

@@ -1,5 +1,5 @@
 # An etcd cluster for production, with TLS, a user, a backup, metrics, a NetworkPolicy and deletion
-# protection. docs/etcd/production.md says what to change, and which Secrets to create first.
+# protection. docs/etcd/configure.md says what to change, and which Secrets to create first.
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata:

@@ -1,5 +1,5 @@
 # An etcd cluster with your own client and peer certificates. It requires cert-manager
-# (https://cert-manager.io). See docs/etcd/tls.md.
+# (https://cert-manager.io). See docs/etcd/connect.md.
 #
 #   kubectl apply -n default -f etcd-tls.yaml
 #

@@ -53,7 +53,15 @@ name is printed. Use that name in spec.etcd.restoreFrom, or with quorate restore
 
 An ExternalEtcdBackup accepts a file too, for quorate backup save.
 
-The file may be compressed with gzip or zstd, or be the only file in a ZIP archive.
+The file may be compressed with gzip or zstd, or be the only file in a ZIP archive. It is
+unpacked under --scratch, up to 64 GiB. Nothing is uploaded unless the file is whole.
+
+A stopped member's database has no checksum, and lacks the writes that were only in the
+member's write-ahead log or that the member had not received. If several members are left,
+import each, and use the one with the highest revision.
+
+The snapshot is named after the time of the import, although its data is older. The backup
+lists it in status.otherSnapshots.
 
 The EtcdBackup's Etcd does not have to exist yet. You need permission to get the EtcdBackup
 and its Secrets, and this machine must be able to reach the object store. With permission to

@@ -97,7 +97,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a certificate or a CA that expires soon, or has expired.
       runbook: The Etcd's CertificateExpiring event names the Secret and the date. Renew the certificate, or find out why its issuer has not renewed it.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/tls.md#renew-your-own-certificates
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/connect.md#renew-your-own-certificates
   - alert: QuorateProtectionSkipped
     expr: time() - min by (namespace, etcd) (quorate_etcd_override_since_timestamp_seconds{annotation="quorate.dev/skip-protection"}) > 86400
     for: 5m

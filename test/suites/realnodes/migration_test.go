@@ -10,12 +10,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/test/harness/cluster"
+	pages "github.com/quorate/quorate/test/harness/manual"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 
@@ -46,15 +46,18 @@ func TestMigrationFromBitnami(t *testing.T) {
 	goesOn(t, w, 50)
 	w.LongestPause()
 
-	page, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "etcd", "migrate-bitnami.md"))
+	page, err := pages.Read(shared.Root(), "docs/etcd/migrate.md")
 	must(t, err)
 	input, commands := "", 0
-	for _, block := range regexp.MustCompile("(?s)```(yaml|sh)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		if block[1] == "yaml" {
-			input = block[2]
+	for _, block := range page.Blocks {
+		if block.Section != "migrate-from-bitnamis-chart" {
 			continue
 		}
-		for line := range strings.Lines(strings.NewReplacer("shop.yaml", "-", "'", "", "\n\n", "\n").Replace(block[2])) {
+		if block.Language == "yaml" {
+			input = block.Text
+			continue
+		}
+		for line := range strings.Lines(strings.NewReplacer("shop.yaml", "-", "'", "", "\n\n", "\n").Replace(block.Text)) {
 			kubectlInput(t, input, strings.Fields(line)[1:]...)
 			goesOn(t, w, 5)
 			commands++

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
+	pages "github.com/quorate/quorate/test/harness/manual"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 
@@ -19,12 +20,17 @@ import (
 // The Etcd then moves to certificates of its own.
 func TestManualOfProduction(t *testing.T) {
 	installed(t)
-	commands, objects := examples(t, "docs/etcd/production.md")
+	const section = "run-in-production"
+	page, err := pages.Read(shared.Root(), "docs/etcd/configure.md")
+	must(t, err)
+	example, err := page.Example(section, "yaml")
+	must(t, err)
+	commands := page.Commands(section)
 	sample := filepath.Join(shared.Root(), "manifests", "samples", "etcd-production.yaml")
-	if content, err := os.ReadFile(sample); err != nil || !strings.HasSuffix(strings.TrimSpace(string(content)), strings.TrimSpace(objects[0])) {
+	if content, err := os.ReadFile(sample); err != nil || !strings.HasSuffix(strings.TrimSpace(string(content)), strings.TrimSpace(example)) {
 		t.Fatalf("the page and the sample differ (%v)", err)
 	}
-	_, err := shared.LoadEtcd(t.Context(), "3.6")
+	_, err = shared.LoadEtcd(t.Context(), "3.6")
 	must(t, err)
 	for node := range strings.FieldsSeq(kubectl(t, "get", "nodes", "-o", "jsonpath={.items[*].metadata.name}")) {
 		kubectl(t, "label", "--overwrite", "node", node, corev1.LabelTopologyZone+"="+node)
