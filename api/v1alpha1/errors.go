@@ -6,9 +6,11 @@ package v1alpha1
 // +kubebuilder:validation:Pattern=`^ERR_[A-Z0-9]+(_[A-Z0-9]+)*$`
 type ErrorCode string
 
-// ErrQuorumUnsafeMemberRemoval means that a member was not removed because the cluster
-// would have lost quorum. The error stays until the removal is safe.
-const ErrQuorumUnsafeMemberRemoval ErrorCode = "ERR_QUORUM_UNSAFE_MEMBER_REMOVAL"
+const (
+	// ErrQuorumUnsafeMemberRemoval means that a member was not removed because the cluster
+	// would have lost quorum. The error stays until the removal is safe.
+	ErrQuorumUnsafeMemberRemoval ErrorCode = "ERR_QUORUM_UNSAFE_MEMBER_REMOVAL"
+)
 
 // Other errors that can block an Etcd.
 const (

@@ -14,6 +14,8 @@ const (
 // ReasonDataDisputed is the reason of ConditionDrainsBlocked and ConditionVersionsSaved.
 const ReasonDataDisputed = "DataDisputed"
 
-// ErrDataOverwritten means that the members had different data, and that one version was lost
-// before a choice had taken effect. The error stays until a user acknowledges it.
-const ErrDataOverwritten ErrorCode = "ERR_DATA_OVERWRITTEN"
+const (
+	// ErrDataOverwritten means that the members had different data, and that one version was lost
+	// before a choice had taken effect. The error stays until a user acknowledges it.
+	ErrDataOverwritten ErrorCode = "ERR_DATA_OVERWRITTEN"
+)

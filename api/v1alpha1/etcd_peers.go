@@ -20,9 +20,11 @@ type MemberPeerURLs struct {
 	URLs []URL `json:"urls"`
 }
 
-// ErrPeerURLs means that spec.etcd.additionalAdvertisePeerURLs cannot be put into effect, or that
-// the members cannot reach a voter outside the Kubernetes cluster.
-const ErrPeerURLs ErrorCode = "ERR_PEER_URLS"
+const (
+	// ErrPeerURLs means that spec.etcd.additionalAdvertisePeerURLs cannot be put into effect, or that
+	// the members cannot reach a voter outside the Kubernetes cluster.
+	ErrPeerURLs ErrorCode = "ERR_PEER_URLS"
+)
 
 // EventPeerURLsChanged is recorded when the controller has changed a member's peer URLs.
 const EventPeerURLsChanged = "PeerURLsChanged"

@@ -61,13 +61,13 @@ type EtcdSpec struct {
 	// progressDeadlineSeconds is how long the controller waits for progress,
 	// from 30 to 86400 seconds. Defaults to 600. After the deadline, a
 	// membership change keeps retrying and the Stalled condition reports the
-	// cause. The deadline also ends other waits. Hibernation, a scale-in or a
-	// version change proceeds without its snapshot, unless the EtcdBackup sets
-	// holdChanges. A deleted Etcd that shares an unreachable cluster leaves its
-	// members in that cluster's member list. An EtcdOperation is paused if its
-	// object store is still unreachable, its safety snapshot has not started or
-	// its seed pod is still Pending. A member that is still unhealthy is
-	// repaired; see autoRepair.
+	// cause. The deadline also ends other waits. Hibernation or a scale-in
+	// proceeds without its snapshot, unless the EtcdBackup sets holdChanges or a
+	// version change waits too. A deleted Etcd that shares an unreachable cluster
+	// leaves its members in that cluster's member list. An EtcdOperation is
+	// paused if its object store is still unreachable, its safety snapshot has
+	// not started or its seed pod is still Pending. A member that is still
+	// unhealthy is repaired; see autoRepair.
 	// +optional
 	// +kubebuilder:default=600
 	// +kubebuilder:validation:Minimum=30

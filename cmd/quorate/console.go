@@ -24,7 +24,19 @@ credentials in your kubeconfig. It shows all namespaces unless you pass -n.
 
 Each line on standard output is a single-use login link for one browser or program. When
 a link has been used, the next one is printed. Press Ctrl-C to stop the console. A
-restore that is in progress continues without it.`
+restore that is in progress continues without it.
+
+The console accepts only the host names 127.0.0.1 and localhost, and rejects cross-site
+requests. Over SSH, use the same port at both ends. Times are in UTC, and a backup is
+overdue if a scheduled snapshot is not verified within 15 minutes. The plan of a Talos
+restore must be confirmed within 15 minutes.
+
+To compare two snapshots, you need permission to get the Secrets of the backup's store and
+key, and this machine must reach the store. Both snapshots are decrypted into a private
+directory under $TMPDIR, which is deleted afterwards. One comparison runs at a time, on at
+most 32 GiB and for at most 30 minutes, and stops 10 seconds after you leave its page. It
+shows no values, and names the first 200 deleted, changed and added keys. quorate backup
+diff lists all of them.`
 
 func newConsoleCommand() *cobra.Command {
 	var (

@@ -23,7 +23,9 @@ const watchHelp = `Watch an operation until it ends.
 
 During the restore of a Talos cluster, the Kubernetes API is down, and afterwards the
 TalosOperation is missing until the controller recreates it. The command waits through
-both. Progress is printed to standard error, and redrawn in place on a terminal. The
+both, and gives the API 150 minutes to return.
+
+Progress is printed to standard error, and redrawn in place on a terminal. The
 final state of the operation is printed to standard output.
 
 Exit codes:

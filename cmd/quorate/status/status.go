@@ -34,7 +34,37 @@ with the command that removes it.
 
 NAME may begin with its kind, as in etcd/orders. The command reads only the Kubernetes API,
 and needs the role quorate-viewer. It says when no manager keeps the status current. The
-exit code is 0 whenever the status could be read, also if a cluster has problems.`
+exit code is 0 whenever the status could be read, also if a cluster has problems.
+
+The line Restore assumes a restore with --latest. It is Unknown if a restore may have to
+name its snapshot, for example because the newest one is of an earlier Etcd. A rolling
+update becomes a problem once the Etcd has not been Ready for spec.progressDeadlineSeconds
+times its number of members. A deleted Etcd is listed as Absent while an EtcdBackup names it.
+Exceptions are shown only if you may list AdmissionRules. Remove several in the printed order.
+
+The command makes eleven requests, and one more for each further 500 objects of a kind.
+An installation with externalBackupsOnly has no role quorate-viewer. Grant list on
+ExternalEtcdBackups, and get on the Lease quorate-controllers.
+
+With -o json or -o yaml, the output has the same fields with and without a name:
+
+  manager          state (Running, Absent or Unknown), lastSeen and message
+  deniedKinds      the kinds of cluster that you may not list
+  exceptions       rule, the exception's fields, and the command in remove
+  clusters         kind, namespace, name, the fields of the console's list, and:
+    state          the state as it is printed
+    current        whether the state is known to be current
+    quorate        True, False or Unknown
+    mayFail        the number of failures tolerated
+    members        name, id, state, role, leader, version and databaseSize
+    space          size, inUse and quota of the largest database, in bytes
+    restorePoint   backup, time and revision of the newest state, and needsLatest
+                   if only recorded changes reach that state
+    running        messages about the work in progress
+    overrides      object, annotation, fieldManager, since and remove
+    problems       object and id, which identify the problem, severity (Critical or
+                   Warning), title, conditions, codes, since, message, cause, detail,
+                   risk, steps, and inspect, which is a command that changes nothing`
 
 const (
 	// requestTimeout is shorter than that of the commands that write, because a read waits for no admission webhook.

@@ -61,7 +61,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has an unhealthy member.
       runbook: Check the Ready condition and status.lastOperation. They name the cause, and say whether Quorate will repair the member or which command replaces it.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/troubleshooting.md#a-member-is-unhealthy
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#a-member-is-unhealthy
   - alert: QuorateNearQuota
     expr: max by (namespace, etcd) (quorate_etcd_database_bytes / quorate_etcd_quota_bytes) > 0.8
     for: 10m
@@ -115,7 +115,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} is blocked and cannot reach its desired state.
       runbook: Check status.lastErrors and the Stalled condition. Their messages give the cause and how to resolve it.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/status.md#error-codes
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/reference/status.md#error-codes
   - alert: QuorateRuleViolated
     expr: max by (namespace, rule) (quorate_admission_violations{action!="Audit"}) > 0
     for: 60m
@@ -266,7 +266,7 @@ groups:
       summary: The client certificate or the CA of backup {{ $labels.namespace }}/{{ $labels.externaletcdbackup }} expires soon, or has expired.
       runbook: The backup's CertificateExpiring condition names the Secret or the flag, and the date. Put a renewed certificate into that Secret or file, or backups stop on that date.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#a-backup-fails
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#a-backup-fails
   - alert: QuorateExternalClusterReplaced
     expr: max by (namespace, externaletcdbackup) (quorate_externaletcdbackup_cluster_replaced) == 1
     for: 1m
@@ -275,7 +275,7 @@ groups:
       summary: The cluster of backup {{ $labels.namespace }}/{{ $labels.externaletcdbackup }} was restored, emptied or replaced in the last 24 hours.
       runbook: If that was intended, no action is needed. Otherwise, quorate backup list prints the command that saves the earlier data to a file.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#a-backup-fails
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#a-backup-fails
   - alert: QuorateExternalEndpointsOutdated
     expr: max by (namespace, externaletcdbackup) (quorate_externaletcdbackup_endpoints_outdated) == 1
     for: 30m
@@ -284,7 +284,7 @@ groups:
       summary: The endpoints of backup {{ $labels.namespace }}/{{ $labels.externaletcdbackup }} name no member of its cluster, or also another cluster.
       runbook: Set spec.endpoints (--endpoints) to the URLs in the backup's EndpointsOutdated condition.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#a-backup-fails
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#a-backup-fails
   - alert: QuorateRestoreMarkerUnverified
     expr: max by (namespace, talosetcdbackup) (quorate_talosetcdbackup_unproved_markers) > 0
     for: 1m
@@ -333,7 +333,7 @@ groups:
       summary: The etcd of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has lost quorum or is unreachable.
       runbook: Run talosctl etcd status against each control plane node, which works without the Kubernetes API, and bring back the nodes that fail. If their disks are lost, use quorate restore talos-offline.
       command: &talos kubectl describe taloscluster {{ $labels.taloscluster }} -n {{ $labels.namespace }}
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/talos/troubleshooting.md#a-taloscluster-or-talosmachine-is-not-ready
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#a-taloscluster-or-talosmachine-is-not-ready
   - alert: QuorateTalosAlarm
     expr: max by (namespace, taloscluster) (quorate_taloscluster_alarms) > 0
     for: 3m
@@ -342,7 +342,7 @@ groups:
       summary: The etcd of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has raised an alarm and is rejecting writes.
       runbook: Check the Ready condition of the TalosCluster. It names the alarm, and says how to clear it.
       command: *talos
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/talos/troubleshooting.md#a-taloscluster-or-talosmachine-is-not-ready
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#a-taloscluster-or-talosmachine-is-not-ready
   - alert: QuorateTalosWrongVoters
     expr: max by (namespace, taloscluster) (quorate_taloscluster_wrong_voters_members) > 0
     for: 2m
@@ -351,7 +351,7 @@ groups:
       summary: An etcd member of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has the wrong voters, and may lose acknowledged writes.
       runbook: Do not reboot a control plane node. Check the WrongVoters condition of the TalosMachines, which says how to replace the member.
       command: *talos
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/talos/troubleshooting.md#a-member-has-the-wrong-voters
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#a-member-has-the-wrong-voters
   - alert: QuorateNoLeader
     expr: max by (namespace) (quorate_manager_leader) == 0
     for: 3m
@@ -387,7 +387,7 @@ groups:
       summary: Prometheus is not scraping any Quorate manager, so the alerts about quorum and backups cannot fire.
       runbook: Run quorate doctor and check the manager pods. While the manager is down, etcd clusters keep running, but they are not repaired or backed up.
       command: quorate doctor
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#troubleshooting
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#troubleshooting
   - alert: QuorateWebhookDown
     expr: absent(quorate_certificate_expiry_timestamp_seconds{certificate="serving"})
     for: 5m
@@ -396,4 +396,4 @@ groups:
       summary: Prometheus is not scraping any Quorate webhook that has a serving certificate.
       runbook: Run quorate doctor and check the webhook pods. While the webhook is down, etcd clusters keep running, but changes to them are rejected.
       command: quorate doctor
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/operate/troubleshooting.md#the-webhook-is-down-and-refuses-my-change
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#the-webhook-is-down-and-refuses-my-change

@@ -28,7 +28,11 @@ func TestEmergencyCommandsAreWithinReach(t *testing.T) {
 		t.Fatal(err)
 	}
 	introduction, _, _ := strings.Cut(string(page), "\n## ")
-	common, sections := wordsBefore(t, string(readme), "("+path+")")+len(strings.Fields(introduction)), readSections(t, path)
+	common, sections := wordsBefore(t, string(readme), "("+path+")")+len(strings.Fields(introduction)), map[string]string{}
+	for _, section := range strings.Split(string(page), "\n### ")[1:] { // A second-level heading names a kind of etcd.
+		heading, body, _ := strings.Cut(section, "\n")
+		sections[anchorOf(heading)], _, _ = strings.Cut(body, "\n## ")
+	}
 	for anchor, command := range map[string]string{
 		"keys-were-deleted":          "quorate restore keys ",
 		"the-quorum-is-lost":         "quorate restore etcd orders --recover-quorum ",

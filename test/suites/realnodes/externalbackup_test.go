@@ -189,10 +189,13 @@ func (e *hostedEtcd) awaitAdvice(t *testing.T, program string, heldFor time.Dura
 	return command
 }
 
-// followAdvice does what the status and docs/etcd/kubernetes-restore.md say, after a longer wait than a leftover member gets.
+// followAdvice does what the status and docs/etcd/repair.md say, after a longer wait than a leftover member gets.
 func (e *hostedEtcd) followAdvice(t *testing.T) {
 	command := e.awaitAdvice(t, "kubectl", time.Minute)
-	claim := readSections(t, "etcd/kubernetes-restore.md")[1].yaml
+	page, err := manual.Read(shared.Root(), "docs/etcd/repair.md")
+	must(t, err)
+	claim, err := page.Example("the-etcd-was-scaled-out-later", "yaml")
+	must(t, err)
 	for name, volume := range e.volumes {
 		kubectlInput(t, strings.NewReplacer("orders-3", name, "orders", e.Name, "your-volume", volume).Replace(claim), "create", "-f", "-")
 	}

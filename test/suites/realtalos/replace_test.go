@@ -42,7 +42,7 @@ func TestReplaceADeadNode(t *testing.T) {
 	}
 	f.wantRefusedByEtcd(t, fresh)
 
-	steps := shellBlocks(t, "remove-machine.md", "Replace a dead control plane node")
+	steps := shellBlocks(t, "operate.md", "Replace a dead control plane node")
 	names := strings.NewReplacer("cp-3", dead.Name, "cp-4", fresh.Name, "192.0.2.14", fresh.Address)
 	f.underWriter(t, func() {
 		f.shell(t, names.Replace(steps[0]))
