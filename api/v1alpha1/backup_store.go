@@ -1,7 +1,9 @@
 package v1alpha1
 
 // KeepPolicy retains the last snapshot of each of the most recent days, weeks
-// and months, in UTC. A period without a snapshot is not counted.
+// and months, in UTC. A period without a snapshot is not counted, and the
+// current period is. Safety snapshots, additional snapshots and those taken
+// without a quorum or during a dispute are never chosen for a period.
 type KeepPolicy struct {
 	// daily is the number of days.
 	// +optional
@@ -103,9 +105,9 @@ type ObjectStore struct {
 	// credentialsRef names a Secret with the keys accessKeyID and
 	// secretAccessKey, and sessionToken for temporary credentials. For Azure,
 	// the keys are accountName and accountKey. Add ca.crt (PEM) if the store's
-	// certificate is signed by a private CA. If unset, the manager uses its own
-	// cloud identity, provided that its --cloud-identity flag lists this
-	// namespace and bucket.
+	// certificate is signed by a private CA. It replaces the system's CAs. If
+	// credentialsRef is unset, the manager uses its own cloud identity, provided
+	// that its --cloud-identity flag lists this namespace and bucket.
 	// +optional
 	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`
 }

@@ -1,4 +1,4 @@
-# Takes hourly snapshots of the Etcd "orders". See docs/backup/etcd.md.
+# Takes hourly snapshots of the Etcd "orders". See docs/backup/schedule.md.
 #
 # Create the two Secrets first. Keep a copy of identity.txt outside the cluster, because
 # snapshots cannot be restored without it.

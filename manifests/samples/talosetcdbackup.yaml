@@ -1,7 +1,7 @@
 # Takes an hourly snapshot of the cluster's etcd and keeps it for two days. Each snapshot is
 # encrypted with a key derived from the cluster's secrets bundle, and verified with a test
 # restore. Keep a copy of the bundle outside the cluster, because snapshots cannot be
-# decrypted without it. See docs/backup/talos.md.
+# decrypted without it. See docs/backup/schedule.md.
 #
 #   kubectl apply -f talosetcdbackup.yaml
 #   kubectl get talosetcdbackup factory-hourly -o jsonpath='{.status.snapshots[0].name}'

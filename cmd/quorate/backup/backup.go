@@ -46,6 +46,9 @@ An EtcdBackup, an ExternalEtcdBackup or a TalosEtcdBackup takes snapshots on a s
 snapshot is encrypted, uploaded, read back from the object store and verified before it is listed.
 quorate backup run does the same without Kubernetes.
 
+A compressed file that is passed with --file may unpack to 64 GiB. If unpacking it needs more than
+128 MiB of memory, as after zstd --long=28, unpack it first.
+
 If backups of several kinds have the same name, use KIND/NAME.`
 
 // NewCommand returns quorate backup.

@@ -36,7 +36,8 @@ The revision is raised by a billion. If the cluster has had a higher revision th
 an earlier restore, pass the same larger --bump-revision for each member.
 
 The directory must be new, or empty apart from lost+found. When root runs the command, the data
-belongs to the owner of the directory, or of its parent if the directory is new.`
+belongs to the owner of the directory, or of its parent if the directory is new. The parent must
+exist. After an interruption, repeat the command before you start etcd.`
 
 // dataDirOptions are the flags with which save writes a member's data directory.
 type dataDirOptions struct {

@@ -26,7 +26,9 @@ restore. You need the same access as for quorate backup keys, and permission to 
 operations and the Etcds in the backup's namespace.
 
 Without --force, it also refuses a history that was written in the last week, that began before a
-concurrent one, or whose data the current cluster has started without.`
+concurrent one, or whose data the current cluster has started without.
+
+If the command is interrupted, run it again.`
 
 type deleteOptions struct {
 	snapshot, confirm             string

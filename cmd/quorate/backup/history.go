@@ -42,6 +42,8 @@ first. --revision or --time ends the history there.
 Without --snapshot, all snapshots and recorded changes of the last --period are searched, and
 the revisions that none of them has are reported on standard error. Recorded changes have a
 time. With --snapshot or --file, the history begins at that snapshot's last compaction.
+The data from before a restore, and that of earlier Etcds of the same name, is searched too.
+Keys that a restore removed are not listed as deleted.
 
 The column UNDO WITH has the flags that read a deleted or overwritten value.
 A table has one row for a revision that changed more than ten keys, unless --expand is set.

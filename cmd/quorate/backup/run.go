@@ -31,6 +31,11 @@ It prunes only the snapshots that the same --writer has taken with the same sche
 
 The connection flags are those of etcdctl, and default to its variables, such as ETCDCTL_ENDPOINTS.
 Renewed certificates are loaded automatically. The signal SIGUSR1 requests a snapshot.
+SRV discovery is not supported. A snapshot that was missed is taken at the start. Under a new
+--name, a new backup begins, and the old one is not pruned.
+
+If root runs the command in another user's directory, the new files belong to that user. In root's
+own directory, a group other than root's that may write there gets them, with the mode 0660.
 
 ` + cli.CredentialSourcesHelp + `
 

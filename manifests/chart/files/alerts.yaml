@@ -133,7 +133,7 @@ groups:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has no backup, so its data cannot be restored.
       runbook: Create an EtcdBackup for the Etcd. If its data is disposable, silence this alert for it.
       command: *etcd
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/etcd.md#schedule-backups-to-s3
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/schedule.md#back-up-an-etcd
   - alert: QuorateBackupFailing
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_failing or quorate_talosetcdbackup_failing or quorate_externaletcdbackup_failing) == 1
     for: 30m
@@ -198,7 +198,7 @@ groups:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} takes snapshots, but its retention does not work.
       runbook: Check the backup's RetentionFailed condition. If the bucket is meant to refuse deletions, set spec.lifecycleExpirationDays (--lifecycle-expiration-days).
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/immutable-buckets.md#leave-expiry-to-a-lifecycle-rule
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/retention.md#leave-expiry-to-a-lifecycle-rule
   - alert: QuorateSnapshotsExpiring
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_snapshots_expiring or quorate_talosetcdbackup_snapshots_expiring or quorate_externaletcdbackup_snapshots_expiring) == 1
     for: 30m
@@ -207,7 +207,7 @@ groups:
       summary: A lifecycle rule will soon delete snapshots of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} that no newer one replaces.
       runbook: The backup's SnapshotsExpiring condition names the snapshots and the date. Copy them elsewhere, or wake a hibernated Etcd for a new snapshot.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/immutable-buckets.md#what-the-rule-deletes
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/retention.md#what-the-rule-deletes
   - alert: QuorateSnapshotsUnverified
     expr: max by (namespace, etcdbackup, talosetcdbackup, externaletcdbackup) (quorate_etcdbackup_unproved_snapshots or quorate_talosetcdbackup_unproved_snapshots or quorate_externaletcdbackup_unproved_snapshots) > 0
     for: 5m
@@ -234,7 +234,7 @@ groups:
       summary: Another cluster writes into the prefix of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }}.
       runbook: The backup's ConcurrentHistory condition names a snapshot of that cluster, which may be a restored copy. Stop the copy's backup.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/shared-prefix.md#concurrent-histories
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/timelines.md#a-restored-copy
   - alert: QuorateBackupCommandDown
     expr: >-
       max by (namespace, externaletcdbackup) (last_over_time(quorate_externaletcdbackup_failing{namespace="backup.run"}[1d]))

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// These are the calls of "Recover from old versions" in docs/backup/immutable-buckets.md.
+// These are the calls of "Recover from old versions" in docs/backup/stores.md.
 func TestOldVersionsComeBack(t *testing.T) {
 	if !Selected().hasObjectLock {
 		t.Skip("the bucket has no Object Lock; run make test-minio")

@@ -79,7 +79,7 @@ func (c *callCounter) addOthers(ctx context.Context, m *etcdcluster.Member, othe
 
 // checkCallsAreDocumented looks for each method in the first column of the manual's tables.
 func (h *history) checkCallsAreDocumented(calls map[string]int) {
-	const page = "docs/backup/control-plane.md"
+	const page = "docs/backup/schedule.md"
 	h.note("Quorate's calls: %v", calls)
 	text, err := os.ReadFile(filepath.Join(shared.Root, page))
 	h.must(err)

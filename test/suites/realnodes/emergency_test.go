@@ -144,7 +144,7 @@ func TestManualOfRestore(t *testing.T) {
 	startStore(t)
 	// The page's store and Secrets are the reader's own, and so is the name of the snapshot.
 	own := []string{"https://s3.example.com", "http://store.default.svc:7070", "{name: orders-identity}", "{name: vault}", "{name: store}", "{name: vault}"}
-	_, backups := examples(t, "docs/backup/etcd.md")
+	_, backups := examples(t, "docs/backup/schedule.md")
 	t.Cleanup(func() { kubectlLater(t, "delete", "--ignore-not-found", "etcdbackup/orders-hourly") })
 	kubectlInput(t, strings.NewReplacer(own...).Replace(backups[0]), "apply", "-f", "-")
 	typeLine(t, "quorate backup now orders-hourly")

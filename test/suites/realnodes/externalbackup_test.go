@@ -29,7 +29,7 @@ import (
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
-// backupPage follows docs/backup/control-plane.md and docs/restore/control-plane.md in one working directory.
+// backupPage follows docs/backup/schedule.md and docs/restore/control-plane.md in one working directory.
 type backupPage struct {
 	*testing.T
 	restore manual.Page
@@ -40,7 +40,7 @@ type backupPage struct {
 
 // followBackupPage creates the ExternalEtcdBackup, after replacing pairs of old and new text in its manifest.
 func followBackupPage(t *testing.T) backupPage {
-	backup, err := manual.Read(shared.Root(), "docs/backup/control-plane.md")
+	backup, err := manual.Read(shared.Root(), "docs/backup/schedule.md")
 	must(t, err)
 	restore, err := manual.Read(shared.Root(), "docs/restore/control-plane.md")
 	must(t, err)
@@ -55,11 +55,11 @@ func followBackupPage(t *testing.T) backupPage {
 	t.Cleanup(func() {
 		kubectlLater(t, "-n", "kube-system", "delete", "--ignore-not-found", "externaletcdbackup/control-plane", "secret/backup", "secret/etcd-client")
 	})
-	p.run(backup, "create-the-backup")
-	resource, err := backup.Example("create-the-backup", "yaml")
+	p.run(backup, "create-an-externaletcdbackup")
+	resource, err := backup.Example("create-an-externaletcdbackup", "yaml")
 	must(t, err)
 	kubectlInput(t, p.local.Replace(resource), "apply", "-f", "-")
-	p.run(backup, "check-the-backup")
+	p.run(backup, "check-an-externaletcdbackup")
 	return p
 }
 
