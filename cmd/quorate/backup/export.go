@@ -30,9 +30,18 @@ which to apply them. The command applies nothing. -n is the namespace of the bac
 
 Secrets and the other objects that the --include flags name are left out by default.
 Standard error says how many, and warns of what to check before you apply the output.
+An object must match all the flags that select objects. Other operators' one-time
+resources are not left out, and may run again.
+
+UIDs, resource versions, timestamps, managed fields and owner references are removed, and
+so is the status, except in a custom resource without a status subresource. A Job loses
+its generated selector, and a pod its ephemeral containers and its scheduled node. Values
+that other controllers have allocated are kept without a warning. A service account token
+is valid only for the ServiceAccount's old UID, so create its Secret again.
 
 Objects that are encrypted at rest need --encryption-config or --bundle. For a
-TalosEtcdBackup, the secrets bundle of its TalosCluster is used.
+TalosEtcdBackup, the secrets bundle of its TalosCluster is used. aescbc, aesgcm and
+secretbox are supported. OpenShift's own kinds, such as Routes, cannot be decoded.
 
 ` + sourceHelp + `
 

@@ -21,7 +21,12 @@ of these, they are read from the newest snapshot. If changes were recorded after
 snapshot, the command asks for --snapshot, --time or --latest instead.
 
 By default, only missing keys are created, and keys that had a lease are skipped. A key
-that is written or deleted after the plan was made is always left alone.
+that is written or deleted after the plan was made is left alone. The exception is
+a key that a client creates and deletes between Quorate's check and its write.
+
+Reading millions of keys from the running cluster delays its clients, which --backup
+avoids. The manager keeps the selected keys unencrypted in its scratch space until the
+operation ends. One key restore runs in a namespace at a time.
 
 The command prints a plan, asks for confirmation and for the name of the Etcd, and
 creates an EtcdOperation, which the controller carries out. To stop it, delete the

@@ -42,6 +42,11 @@ restore. It then asks for confirmation and for the name of the cluster, and crea
 TalosOperation, which the controller carries out. It requires --override and the RBAC
 verb override on the TalosCluster, unless you only print the plan with --plan.
 
+The plan decrypts the snapshot into the temporary directory, and writes and deletes a
+small object in the store. It needs the ports of etcd and the Talos API, the Secrets of
+the store and the bundle, and the cluster's Services and Nodes. Without that access, it
+lists the checks that it could not make.
+
 --follow keeps waiting while the Kubernetes API is down, and reconnects through any
 control plane node that responds.
 

@@ -50,7 +50,9 @@ Otherwise it starts a new one, which requires --node-endpoint and the data to re
 
 No node is wiped before its etcd data is in a safety snapshot. Without a quorum, that
 data is copied from the disks. Use --without-disk for each disk that cannot be copied,
-and --without for each control plane node that will stay powered off.
+and --without for each control plane node that will stay powered off. With -o json, the
+result has safety_snapshot and disk_snapshots, and safety_snapshot_warning if writes may
+be missing.
 
 ` + cli.CredentialSourcesHelp + `
 

@@ -293,7 +293,7 @@ groups:
       summary: The store of backup {{ $labels.namespace }}/{{ $labels.talosetcdbackup }} has a restore marker that may be forged.
       runbook: Check the backup's MarkerUnproved event. Restores and member removals wait until you delete or adopt the marker. Find out who wrote it.
       command: *backup
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/restore/talos-offline.md#adopt-an-unsigned-marker
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/restore/talos.md#adopt-an-unsigned-marker
   - alert: QuorateExternalNoQuorum
     expr: max by (namespace, externaletcd) (quorate_externaletcd_quorate) == 0
     for: 2m
