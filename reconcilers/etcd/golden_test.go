@@ -32,7 +32,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 // TestRenderedObjects pins what the controller sends to the API server for each Etcd in
 // testdata/rendered. A change of the pod template restarts every member of every Etcd when the
-// manager is upgraded, so it must be deliberate, and named in docs/operate/upgrade.md.
+// manager is upgraded, so it must be deliberate, and named in CHANGELOG.md.
 func TestRenderedObjects(t *testing.T) {
 	inputs, err := filepath.Glob("testdata/rendered/*.etcd.yaml")
 	if err != nil || len(inputs) == 0 {
