@@ -1,5 +1,5 @@
 #!/bin/bash
-# Makes etcd 3.6 acknowledge a write that only one of three members has. See wrong-voters.md.
+# Makes etcd 3.6 acknowledge a write that only one of three members has. agent.md explains the cause.
 #
 # usage: wrong-voters.sh [lower-count | restore]
 # It needs etcd, etcdctl and etcdutl on the PATH, and the ports 23791-23793 and 23801-23803 on 127.0.0.1.
