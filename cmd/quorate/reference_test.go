@@ -106,7 +106,8 @@ func rulesReference(t *testing.T) string {
 	}
 	page := &strings.Builder{}
 	page.WriteString("# Admission rules reference\n\nEvery refusal and warning ends with the ID of its rule in parentheses. " +
-		"`quorate policy explain ID` prints the rule's CEL expression. [Policies](../policies.md) explains the layers: " +
+		"`quorate policy explain ID` prints the rule's CEL expression. " +
+		"[How the gate works](../gate/overview.md) explains the layers: " +
 		"`crd` is CRD validation, `webhook` the admission webhook, and `vap` a ValidatingAdmissionPolicy.\n")
 	section := func(title string, rules []*cel.Rule) {
 		fmt.Fprintf(page, "\n## %s\n", title)
