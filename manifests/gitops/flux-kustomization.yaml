@@ -1,6 +1,6 @@
 # Flux understands Quorate's conditions without any configuration. Add these checks to a Kustomization
-# with wait: true (Flux 2.5 or later) if a hibernated Etcd, or a backup whose first snapshot is not
-# due yet, should not hold it up.
+# with wait: true (Flux 2.5 or later) if a hibernated Etcd, an ExternalEtcd without replicas, or a
+# backup that has no snapshot yet should not hold it up.
 spec:
   healthCheckExprs:
   - apiVersion: quorate.dev/v1alpha1

@@ -37,7 +37,8 @@ Each manifest is checked as a creation, or as an update if --old has an object o
 the same kind, namespace and name. With --prune, an object that is only in --old is
 checked as a deletion. An update may keep an invalid value that it does not change.
 An old object's status is used only if it has metadata.uid or resourceVersion.
-metadata.generation is derived as in the API server.
+metadata.generation is derived as in the API server. Deletions are judged by the rules
+of --rules and of the new manifests.
 
 --rules adds AdmissionRules, rule files, ValidatingAdmissionPolicies, bindings,
 parameters and CRDs. What cannot be checked is listed as skipped. A skip that a file
