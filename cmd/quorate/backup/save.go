@@ -34,6 +34,7 @@ none of this, and keeps the history.
 
 The file is not encrypted, and only you can read it. Temporary files are written beside it,
 so its directory needs room for up to two copies. You need the same access as for quorate backup keys.
+If that directory cannot edit files, as on a mounted bucket, the file is built in $TMPDIR and copied.
 
 ` + dataDirHelp
 
