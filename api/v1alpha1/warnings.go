@@ -7,7 +7,7 @@ const (
 	ConditionMemberDisrupted = "MemberDisrupted"
 	// ConditionVotersAtRisk means that Raft may count other voters than the member list shows.
 	ConditionVotersAtRisk = "VotersAtRisk"
-	// ConditionDataOutdated means that spec.etcd.restoreFrom has left out data of an earlier Etcd with the same name.
+	// ConditionDataOutdated means that spec.etcd.restoreFrom or an empty start has left out data of an earlier Etcd with the same name.
 	ConditionDataOutdated = "DataOutdated"
 	// ConditionOpen means that the Etcd admits unauthenticated clients or peers, and that spec.etcd.insecure is not set.
 	ConditionOpen = "Open"

@@ -24,6 +24,10 @@ By default, only missing keys are created, and keys that had a lease are skipped
 that is written or deleted after the plan was made is left alone. The exception is
 a key that a client creates and deletes between Quorate's check and its write.
 
+Even --overwrite never replaces a key that has a lease, because the key would stop
+expiring. A value within about a key's length of max-request-bytes is skipped, and the
+operation then ends as Paused. Raise that option, and repeat the command.
+
 Reading millions of keys from the running cluster delays its clients, which --backup
 avoids. The manager keeps the selected keys unencrypted in its scratch space until the
 operation ends. One key restore runs in a namespace at a time.
