@@ -165,8 +165,7 @@ const (
 	// ReasonSnapshotProved means that the newest snapshot was verified: downloaded, decrypted
 	// and opened.
 	ReasonSnapshotProved = "SnapshotProved"
-	// ReasonNoSnapshot means that the object store has no snapshot yet, and the first one is
-	// not due.
+	// ReasonNoSnapshot means that the object store has no snapshot yet.
 	ReasonNoSnapshot = "NoSnapshot"
 	// ReasonSnapshotFailed means that no member provided a snapshot, or that the snapshot
 	// could not be checked.

@@ -387,7 +387,7 @@ groups:
       summary: Prometheus is not scraping any Quorate manager, so the alerts about quorum and backups cannot fire.
       runbook: Run quorate doctor and check the manager pods. While the manager is down, etcd clusters keep running, but they are not repaired or backed up.
       command: quorate doctor
-      runbook_url: https://github.com/quorate/quorate/blob/main/docs/troubleshooting.md#troubleshooting
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/emergency.md#quorate-itself-is-down
   - alert: QuorateWebhookDown
     expr: absent(quorate_certificate_expiry_timestamp_seconds{certificate="serving"})
     for: 5m
