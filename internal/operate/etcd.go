@@ -388,12 +388,23 @@ func chooseSnapshot(
 	case found == nil:
 		found, chosen, err = chooseUnlisted(backups, e, r, "a snapshot that was taken of it")
 	case r.Snapshot == "":
-		blocked = successorBlocker(found, chosen, chosen.Revision)
+		blocked = cmp.Or(successorBlocker(found, chosen, chosen.Revision), disputeBlocker(e, chosen))
 		for _, b := range backups { // The changes may be in another backup than the newest snapshot.
 			blocked = cmp.Or(blocked, plan.UnnamedStateBlocker(&b, chosen))
 		}
 	}
 	return found, chosen, blocked, err
+}
+
+// disputeBlocker returns why the newest snapshot may have the wrong version of the members' data, or "". A restore ends the
+// dispute or its error, after which retention may delete the only snapshots with the other version.
+func disputeBlocker(e *v1alpha1.Etcd, newest v1alpha1.Snapshot) string {
+	if e.Status.Repair.OverwrittenDispute.IsZero() && !newest.DataDisputed {
+		return ""
+	}
+	return fmt.Sprintf("The members had different data, and the newest snapshot may have the wrong version, so choose the state to restore: "+
+		"--snapshot %s for the newest snapshot, or --snapshot with another one from %s",
+		newest.Name, shell.Command("quorate", "backup", "list", "-n", e.Namespace))
 }
 
 // isNewer compares the snapshots of two backups. Their names depend on the clock, so the revisions of one Etcd come first.

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -103,5 +104,35 @@ func TestKeysOfTheNewestSnapshotHaveToBeNamed(t *testing.T) {
 	p := &KeysPlan{Order: v1alpha1.EtcdOperationSpec{RestoreKeys: &v1alpha1.KeysRestore{}}}
 	if err := p.chooseSource(t.Context(), kube, e, KeysRequest{}); err != nil || !strings.Contains(p.Blocked, "--snapshot "+ofSixOClock) {
 		t.Errorf("got %q and %v, want the choice of a state", p.Blocked, err)
+	}
+}
+
+func TestDoubtfulSnapshotHasToBeNamed(t *testing.T) {
+	for name, c := range map[string]struct{ isOverwritten, isDisputed bool }{
+		"no doubt": {}, "after an overwrite": {isOverwritten: true}, "taken in a dispute": {isDisputed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, e := etcdWithRecording(v1alpha1.EtcdStatus{})
+			if c.isOverwritten {
+				e.Status.Repair.OverwrittenDispute = *atHour(3)
+			}
+			b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
+			b.Spec.EtcdRef.Name = "main"
+			b.Status.Snapshots = []v1alpha1.Snapshot{{Name: ofSixOClock, Time: *atHour(6), Revision: 600, DataDisputed: c.isDisputed}}
+			kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build()
+			for _, r := range []EtcdRequest{{}, {Snapshot: ofSixOClock}, {Target: &v1alpha1.RestoreTarget{Latest: true}}} {
+				p, err := PlanEtcd(t.Context(), kube, e, r)
+				keys := &KeysPlan{Order: v1alpha1.EtcdOperationSpec{RestoreKeys: &v1alpha1.KeysRestore{}}}
+				if err := cmp.Or(err, keys.chooseSource(t.Context(), kube, e, KeysRequest{Snapshot: r.Snapshot, Target: r.Target})); err != nil {
+					t.Fatal(err)
+				}
+				wantsBlock := (c.isOverwritten || c.isDisputed) && r.Snapshot == "" && r.Target == nil
+				for _, blocked := range []string{p.Blocked, keys.Blocked} {
+					if (blocked != "") != wantsBlock || wantsBlock && !strings.Contains(blocked, "--snapshot "+ofSixOClock) {
+						t.Errorf("%+v is blocked by %q, want the choice of a snapshot: %t", r, blocked, wantsBlock)
+					}
+				}
+			}
+		})
 	}
 }

@@ -22,7 +22,8 @@ const etcdHelp = `Restore an Etcd from a snapshot of its EtcdBackup. All writes 
 
 With --time, --revision or --latest, the controller first builds a snapshot
 with that state, while the members keep running. If changes were recorded after
-the newest snapshot, one of these flags or --snapshot is required.
+the newest snapshot, or if that snapshot may have the wrong version of disputed
+data, one of these flags or --snapshot is required.
 
 With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
 from its most up-to-date surviving member. Use --without for each member whose node

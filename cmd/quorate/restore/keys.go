@@ -18,7 +18,8 @@ const keysHelp = `Write earlier keys back into a running Etcd. Nothing stops, an
 With only --revision, the keys are read from the history of the running cluster. With
 --backup, --snapshot, --time or --latest, they are read from an EtcdBackup. Without any
 of these, they are read from the newest snapshot. If changes were recorded after that
-snapshot, the command asks for --snapshot, --time or --latest instead.
+snapshot, or if it may have the wrong version of disputed data, the command asks for
+--snapshot, --time or --latest instead.
 
 By default, only missing keys are created, and keys that had a lease are skipped. A key
 that is written or deleted after the plan was made is left alone. The exception is
