@@ -31,7 +31,8 @@ which to apply them. The command applies nothing. -n is the namespace of the bac
 Secrets and the other objects that the --include flags name are left out by default.
 Standard error says how many, and warns of what to check before you apply the output.
 An object must match all the flags that select objects. Other operators' one-time
-resources are not left out, and may run again.
+resources are not left out, and may run again. A Secret or a PVC does not need
+--include-owned, unless it is the PVC of a pod's ephemeral volume.
 
 UIDs, resource versions, timestamps, managed fields and owner references are removed, and
 so is the status, except in a custom resource without a status subresource. A Job loses

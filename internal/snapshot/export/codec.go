@@ -39,8 +39,8 @@ func isEncoded(data []byte) bool {
 }
 
 // decode parses a stored value that is not encrypted, and returns warnings. Most objects of a cluster have a controller.
-// With omitsOwned, such an object may get only its labels and owners, because converting the rest is slow.
-func decode(data []byte, omitsOwned bool) (_ *unstructured.Unstructured, warnings []string, err error) {
+// With omitsOwned, one that is recreated may get only its labels and owners, because converting the rest is slow.
+func decode(l location, data []byte, omitsOwned bool) (_ *unstructured.Unstructured, warnings []string, err error) {
 	o := &unstructured.Unstructured{}
 	var typed runtime.Object
 	var dropped []string
@@ -58,7 +58,7 @@ func decode(data []byte, omitsOwned bool) (_ *unstructured.Unstructured, warning
 		typed, dropped, err = convertDefinition(o)
 	}
 	if err == nil && typed != nil {
-		if object, ok := typed.(metav1.Object); ok && omitsOwned && metav1.GetControllerOfNoCopy(object) != nil {
+		if object, ok := typed.(metav1.Object); ok && omitsOwned && isRecreated(l, object) {
 			o.SetLabels(object.GetLabels())
 			o.SetOwnerReferences(object.GetOwnerReferences())
 			return o, nil, nil

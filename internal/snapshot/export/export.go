@@ -197,7 +197,7 @@ func (e *exporter) open(l location, value []byte, omitsOwned bool) (*unstructure
 	if err != nil {
 		return nil, nil, err
 	}
-	return decode(plain, omitsOwned)
+	return decode(l, plain, omitsOwned)
 }
 
 func (e *exporter) omit(c Category, l location) {

@@ -201,6 +201,26 @@ func TestEachCategoryNeedsItsFlag(t *testing.T) {
 	equal(t, "objects", "Job/x Pod/x", namesOf(objects))
 }
 
+func TestOwnedSecretsAndClaimsAreExported(t *testing.T) {
+	const ofDatabase = "ownerReferences: [{apiVersion: example.com/v1, kind: Database, name: db, controller: true}]"
+	const ofPod = "ownerReferences: [{apiVersion: v1, kind: Pod, name: db-0, controller: true}]"
+	e := cluster(t, map[string]string{
+		"secrets/shop/db":                     "{apiVersion: v1, kind: Secret, metadata: {name: db, " + ofDatabase + "}, data: {password: c2VjcmV0}}",
+		"persistentvolumeclaims/shop/db":      "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: db, " + ofDatabase + "}}",
+		"persistentvolumeclaims/shop/scratch": "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: scratch, " + ofPod + "}}",
+		"configmaps/shop/db":                  "{apiVersion: v1, kind: ConfigMap, metadata: {name: db, " + ofDatabase + "}}",
+	})
+	_, objects := run(t, e, Options{})
+	equal(t, "objects without Secrets", "Namespace/shop PersistentVolumeClaim/db", namesOf(objects))
+
+	result, objects := run(t, e, Options{Include: map[Category]bool{Secrets: true}})
+	if got := namesOf(objects); got != "Namespace/shop Secret/db PersistentVolumeClaim/db" {
+		t.Fatalf("got %s, want the database's Secret and PVC", got)
+	}
+	equal(t, "password", "c2VjcmV0", text(objects[1], "data", "password"))
+	equal(t, "omitted", map[Category]map[string]int{Owned: {"configmaps": 1, "persistentvolumeclaims": 1}}, result.Omitted)
+}
+
 // A Service's address must be in a ServiceCIDR that exists.
 func TestAddressRangesPrecedeServices(t *testing.T) {
 	_, objects := run(t, cluster(t, map[string]string{

@@ -17,7 +17,7 @@ type Category string
 const (
 	// Secrets are left out so that nobody prints them by accident.
 	Secrets Category = "secrets"
-	// Owned objects have a controller, which creates them again.
+	// Owned objects have a controller, which creates them again with the same content.
 	Owned Category = "owned"
 	// Generated objects are maintained by Kubernetes itself.
 	Generated Category = "generated"
@@ -48,7 +48,7 @@ func categoryOfResource(l location) Category {
 // be in several, as a finished Job of a CronJob is.
 func reasonToOmit(l location, o *unstructured.Unstructured, include map[Category]bool) Category {
 	switch {
-	case !include[Owned] && metav1.GetControllerOfNoCopy(o) != nil:
+	case !include[Owned] && isRecreated(l, o):
 		return Owned
 	case !include[Generated] && isGenerated(l, o):
 		return Generated
@@ -56,6 +56,16 @@ func reasonToOmit(l location, o *unstructured.Unstructured, include map[Category
 		return Finished
 	}
 	return ""
+}
+
+// isRecreated reports whether an object has a controller that brings it back. A controller would give a Secret a new password,
+// and a PVC an empty volume. The PVC of an ephemeral volume is meant to be empty, and its next pod does not start while it exists.
+func isRecreated(l location, o metav1.Object) bool {
+	owner := metav1.GetControllerOfNoCopy(o)
+	if owner == nil || l.qualified() == "secrets" {
+		return false
+	}
+	return l.qualified() != "persistentvolumeclaims" || owner.APIVersion == "v1" && owner.Kind == "Pod"
 }
 
 func isGenerated(l location, o *unstructured.Unstructured) bool {
