@@ -218,6 +218,33 @@ func TestWrongVotersAdviseNoRestartThatCostsTheQuorum(t *testing.T) {
 	l.wantStatus("Do not restart the pod yet", "repair main-2 first")
 }
 
+func TestUpgradeWaitsWhileVotersAreAtRisk(t *testing.T) {
+	for name, harm := range map[string]func(*life){
+		"wrong voters":     func(l *life) { l.reportFromAgents(map[string]any{"wrongVoters": true}) },
+		"unchecked voters": func(l *life) { l.reportFromAgents(map[string]any{"votersUnchecked": "permission denied"}) },
+		"a failed correction": func(l *life) {
+			l.pod(0).Status.InitContainerStatuses[0].State.Terminated.Message = "WarnCorrectionFailed: the database and the log disagree\n"
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := healthyLifeWithTLS(t)
+			check := l.unchanged(0, 1, 2)
+			harm(l)
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Version = "3.7.3" })
+			l.passFor(2 * time.Minute)
+			l.wantStatus("Waiting to roll out etcd 3.7.3", "VotersAtRisk")
+			check()
+
+			l.reportFromAgents(nil)
+			l.drop(l.pod(0))
+			l.passFor(5 * time.Minute)
+			if l.wantReady(); l.etcd().Status.Version != "3.7.3" {
+				t.Errorf("after the remedy, the members run %s", l.etcd().Status.Version)
+			}
+		})
+	}
+}
+
 func TestFailedCheckOfTheVotersDoesNotPass(t *testing.T) {
 	l := healthyLifeWithTLS(t)
 	check, unchecked := l.unchanged(0, 1, 2), map[string]any{"votersUnchecked": "permission denied"}
