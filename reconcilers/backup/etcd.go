@@ -236,7 +236,7 @@ func (c *etcdSubject) Cluster() (engine.Cluster, bool) {
 		Mismatch: e.Status.Repair.LastMismatch.Time, IsOverwritten: !e.Status.Repair.OverwrittenDispute.IsZero(),
 	}
 	if lineage := e.Status.Lineage; lineage != nil {
-		described.LastRestore.Revision = lineage.Revision
+		described.LastRestore.Revision, described.CompletedOperations = lineage.Revision, lineage.CompletedOperations
 	}
 	if quota := e.Status.Space.Quota; quota != nil {
 		described.Quota = quota.Value()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -128,4 +129,37 @@ func TestDefaultAfterAnEtcdsRestoreIsNotTheRejectedData(t *testing.T) {
 			w.t.Errorf("the default is %+v", chosen)
 		}
 	})
+}
+
+// A copy that follows a canceled restore leaves the same objects as that restore would have. Only the Etcd's status differs.
+func TestOnlyTheResultOfARestorePrunesTheDataBeforeIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		isResult bool
+		want     string
+	}{
+		"the restored cluster": {true, "1000000103 103*"},
+		"a copy":               {false, "1000000103 1000000103 103* 100"}, // Its own oldest snapshot stays too.
+	} {
+		t.Run(name, func(t *testing.T) {
+			beforeRestore(t, nil, func(w *safetyWorld) {
+				w.saveBothParts()
+				w.end()
+				completed := "another"
+				if c.isResult {
+					completed = w.op.Name
+				}
+				w.head.Add(snapshot.RevisionBump - 1)
+				w.etcd.Status.Lineage = &v1alpha1.Lineage{Revision: w.head.Load(), CompletedOperations: []string{guard.Fingerprint(completed)}}
+				must(w.t, w.api.Update(w.t.Context(), w.etcd))
+				w.write(time.Minute)
+				w.run()
+				b := w.get()
+				b.Annotations[v1alpha1.AnnotationBackupRequested] = "2"
+				must(w.t, w.api.Update(w.t.Context(), b))
+				<-time.After(time.Minute)
+				w.run()
+				w.lists(c.want)
+			})
+		})
+	}
 }

@@ -182,6 +182,7 @@ func (c *talosSubject) Cluster() (engine.Cluster, bool) {
 	return engine.Cluster{
 		Source: changes.Source{EtcdClusterID: string(cluster.Status.ClusterID)}, Identity: identity, Mismatch: mismatch,
 		Quota: engine.DefaultQuota, ForbidsDeletions: c.markerDoubt != nil, LastRestore: timeline.Restore{Began: cluster.Status.RestoreEpoch},
+		CompletedOperations: cluster.Status.CompletedOperations,
 		Members: func(ctx context.Context) ([]recorder.Source, error) {
 			found, err := r.talosMembers(ctx, client.ObjectKeyFromObject(cluster))
 			if err == nil {

@@ -46,7 +46,7 @@ func (c *contents) refresh(ctx context.Context) error {
 	now := c.env.Clock.Now()
 	viewpoint := timeline.Viewpoint{
 		EtcdUID: cluster.Source.EtcdUID, EtcdClusterID: cluster.Source.EtcdClusterID, IsConfirmed: cluster.IsConfirmed,
-		LastRestore: cluster.LastRestore, Status: timeline.AttributionOf(c.status),
+		LastRestore: cluster.LastRestore, IsResultOf: cluster.isResultOf, Status: timeline.AttributionOf(c.status),
 	}
 	if exists && cluster.history() == c.memory.history {
 		viewpoint.LastTaken = c.memory.lastTaken

@@ -270,10 +270,6 @@ func (g *generator) recreate() {
 // only from the original's next snapshot on.
 func (g *generator) startCopy() {
 	g.logf("copy")
-	// A copy that directly follows a safety snapshot leaves the same objects as a restore in place.
-	if g.newestSnapshot(takenKinds).kind == snapshot.KindSafety {
-		g.takeSnapshot(g.current)
-	}
 	c := g.restored()
 	if c.EtcdUID != "" && pick(g, true, false) {
 		c.EtcdUID = g.newID()

@@ -15,6 +15,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -146,8 +147,8 @@ func (h *testHost) Cluster() (Cluster, bool) {
 	c := h.cluster
 	return Cluster{
 		Source: c.source(), Identity: c.EtcdUID, IsExternal: c.External != nil, LastRestore: c.lastRestore, Quota: DefaultQuota,
-		IsConfirmed: c.External != nil,
-		Members:     func(context.Context) ([]recorder.Source, error) { return nil, errors.ErrUnsupported },
+		IsConfirmed: c.External != nil, CompletedOperations: []string{guard.Fingerprint("restore")},
+		Members: func(context.Context) ([]recorder.Source, error) { return nil, errors.ErrUnsupported },
 	}, true
 }
 

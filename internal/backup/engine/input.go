@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
 	"k8s.io/utils/clock"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -138,6 +140,8 @@ type Cluster struct {
 	// IsDisputed is set while the members have different data, and IsOverwritten until a user acknowledges that one version was lost.
 	IsDisputed, IsOverwritten bool
 	LastRestore               timeline.Restore
+	// CompletedOperations has the guard.Fingerprint of each operation that has replaced the cluster.
+	CompletedOperations []string
 	// Mismatch is when a member was last found with wrong data.
 	Mismatch time.Time
 	// ForbidsDeletions is set if the last CheckAvailable has found a restore's marker that cannot be verified.
@@ -154,6 +158,10 @@ type Cluster struct {
 
 // history changes when the cluster is restored or replaced.
 func (c Cluster) history() string { return fmt.Sprint(c.Source, c.LastRestore) }
+
+func (c Cluster) isResultOf(restore string) bool {
+	return slices.Contains(c.CompletedOperations, guard.Fingerprint(restore))
+}
 
 func forbidsDeletions(s Source) bool {
 	cluster, _ := s.Cluster()

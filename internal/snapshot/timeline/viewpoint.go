@@ -30,6 +30,8 @@ type Viewpoint struct {
 	// IsConfirmed is set if a member has just shown that this cluster runs.
 	IsConfirmed bool
 	LastRestore Restore
+	// IsResultOf reports whether the restore that a snapshot's UndoOf names has produced this cluster, or an earlier state of it.
+	IsResultOf func(restore string) bool
 	// LastTaken is a snapshot that this process has taken since that restore, or nil.
 	LastTaken *snapshot.Meta
 	Status    Attribution
@@ -131,8 +133,9 @@ func (s *Set) lacksSnapshotAfter(r Restore, own *Timeline, snapshots []*snapshot
 	})
 }
 
-// recentlyEnded returns the timelines that another has followed in the last week, without a safety snapshot between them.
-// Such a cluster may still run: to a restored copy, the original looks like a predecessor until its next snapshot.
+// recentlyEnded returns the timelines that another has followed in the last week, unless a known restore has replaced them
+// after a safety snapshot. Such a cluster may still run: to a restored copy, the original looks like a predecessor until its next
+// snapshot. A safety snapshot alone shows nothing, because its restore may have been canceled.
 func (s *Set) recentlyEnded(v Viewpoint, snapshots []*snapshot.Meta, now time.Time) (ended []*Timeline) {
 	seen, followedAt := map[*Timeline]bool{nil: true}, now
 	for _, m := range snapshots {
@@ -140,7 +143,8 @@ func (s *Set) recentlyEnded(v Viewpoint, snapshots []*snapshot.Meta, now time.Ti
 			break
 		}
 		t := s.Of(m.Name)
-		if isOfEarlierEtcd := v.EtcdUID != "" && m.EtcdUID != v.EtcdUID; !seen[t] && m.UndoOf == "" && !isOfEarlierEtcd {
+		isOfEarlierEtcd, isReplaced := v.EtcdUID != "" && m.EtcdUID != v.EtcdUID, m.UndoOf != "" && v.IsResultOf(m.UndoOf)
+		if !seen[t] && !isReplaced && !isOfEarlierEtcd {
 			ended = append(ended, t)
 		}
 		seen[t], followedAt = true, m.Time
