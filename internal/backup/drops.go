@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/internal/snapshot/timeline"
 )
 
 // A mass deletion is followed by snapshots that are sound and nearly empty. They must not push out those that have the keys.
@@ -11,9 +13,7 @@ import (
 const (
 	// emptiedFactor allows for the keys that clients write again at once after all were deleted.
 	emptiedFactor = 10
-	// dropAge is how long the snapshots around a mass deletion stay, even if the cluster has many keys again.
-	dropAge = 28 * day
-	// maxDrops bounds them for a cluster that is emptied as a matter of course, such as a queue.
+	// maxDrops bounds the kept snapshots of a cluster that is emptied as a matter of course, such as a queue.
 	maxDrops = 30
 )
 
@@ -38,7 +38,7 @@ func (c Catalog) keptForDrops(now time.Time) map[string]bool {
 		}
 	}
 	drops := findDrops(without(counted, func(e Entry) bool { return e.IsOfOtherWriter || c.isOfEarlierEtcd(e) }))
-	drops = slices.DeleteFunc(drops, func(d drop) bool { return now.Sub(d.after.Time) >= dropAge })
+	drops = slices.DeleteFunc(drops, func(d drop) bool { return now.Sub(d.after.Time) >= timeline.EmptiedAge })
 	slices.Reverse(drops) // Of equal drops, the newest stay.
 	slices.SortStableFunc(drops, func(a, b drop) int { return cmp.Compare(b.keysBefore(), a.keysBefore()) })
 	for _, d := range drops[:min(len(drops), maxDrops)] {

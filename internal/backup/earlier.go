@@ -42,7 +42,10 @@ func (c Catalog) LacksCurrent() bool {
 // EarlierEtcds returns status.earlierEtcds. It omits those that never had a key, and those that the cluster is shown to continue.
 func (c Catalog) EarlierEtcds(timelines *timeline.Set, restoreCommand func(timeline.State) string) (all []v1alpha1.EarlierEtcd) {
 	earlier, own := c.EarlierUIDs(), timeline.SourceFor(c.Current.EtcdUID, "").UID
-	missed := c.missed(timelines) // The adopted volumes may be outdated copies.
+	var missed []*timeline.Timeline
+	if newest := c.newestIn(timelines); newest != nil { // The adopted volumes may be outdated copies.
+		missed = timelines.MissedBy(newest.Last)
+	}
 	for _, s := range timelines.OtherEtcds(own) {
 		isEarlier := earlier[s.Base.EtcdUID] || earlier != nil && slices.Contains(missed, timelines.Of(s.Base.Name))
 		if !isEarlier || s.Revision <= 1 || timelines.IsContinued(s, own) || len(all) == maxEarlierEtcds {

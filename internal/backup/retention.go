@@ -88,8 +88,10 @@ func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) chan
 	if c.AwaitsSnapshot || c.OmittedBefore != "" { // An omitted snapshot may be the base of any segment.
 		r = changes.Retention{Needed: r.Needed}
 	}
-	for _, t := range c.missed(x.Timelines()) {
-		r.KeepState(t.Last)
+	if own := c.newestIn(x.Timelines()); own != nil {
+		for _, t := range x.Timelines().WithLastStateKept(own, now) {
+			r.KeepState(t.Last)
+		}
 	}
 	r.IsSpared = func(s changes.Segment, written time.Time) bool {
 		// The empty segment that closes a chain can be written hours late.
@@ -99,11 +101,11 @@ func (c Catalog) PlanExpiry(x *changes.Index, policy Policy, now time.Time) chan
 	return r
 }
 
-// missed returns the predecessors whose data the current cluster may lack.
-func (c Catalog) missed(all *timeline.Set) []*timeline.Timeline {
+// newestIn returns the timeline of the newest snapshot, or nil.
+func (c Catalog) newestIn(all *timeline.Set) *timeline.Timeline {
 	for i := range c.Taken {
 		if own := all.Of(c.Taken[i].Name); own != nil { // An index leaves out a snapshot in parts.
-			return all.MissedBy(own.Last)
+			return own
 		}
 	}
 	return nil

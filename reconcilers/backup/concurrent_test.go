@@ -139,3 +139,17 @@ func TestDataBeforeARestoreWithoutASafetySnapshotStaysForAWeek(t *testing.T) {
 		}
 	}
 }
+
+func TestLastSnapshotBeforeAnEmptyStartStaysForFourWeeks(t *testing.T) {
+	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
+	w.after(30 * time.Minute)
+	w.revision = 2
+	w.after(time.Hour)
+	w.revision = 5000 // The new cluster has outgrown its predecessor.
+	for weeks := 1; weeks <= 5; weeks++ {
+		w.after(7*day - time.Hour)
+		if isKept := slices.Contains(w.files(), noon); isKept != (weeks < 5) {
+			t.Fatalf("after %d weeks, %v are left", weeks, w.listed())
+		}
+	}
+}

@@ -13,6 +13,8 @@ const (
 	MaxAhead = 10 * time.Minute
 	// UndoAge is how long the data from before a restore is kept, whatever the retention.
 	UndoAge = 7 * 24 * time.Hour
+	// EmptiedAge is how long the data from before a mass deletion or an empty start is kept, even if the cluster has filled up again.
+	EmptiedAge = 4 * UndoAge
 )
 
 // Restore describes a cluster's last restore or recovery, as far as it is known. The zero value means none.
@@ -87,7 +89,7 @@ func (s *Set) SeenBy(v Viewpoint, snapshots []*snapshot.Meta, now time.Time) Own
 	}
 	delete(o.Spared, own.ID)
 	delete(o.Concurrent, own.ID)
-	for _, t := range s.MissedBy(own.Last) {
+	for _, t := range s.WithLastStateKept(own, now) {
 		o.Kept[t.Last.Base.Name] = true
 	}
 	// Without the oldest own snapshot, a predecessor's week would never end, and an earlier release would take a copy for one.
@@ -98,6 +100,25 @@ func (s *Set) SeenBy(v Viewpoint, snapshots []*snapshot.Meta, now time.Time) Own
 		}
 	}
 	return o
+}
+
+// WithLastStateKept returns the predecessors of a timeline whose last state must not be pruned. These are the ones that it may lack,
+// and those that a Talos cluster has left recently without a restore. An empty Kubernetes outgrows a small predecessor within hours.
+func (s *Set) WithLastStateKept(own *Timeline, now time.Time) []*Timeline {
+	kept := s.MissedBy(own.Last)
+	for i, t := range s.all {
+		if t == own || t.UID != unknown.UID || t.Last.Base.Name == "" || s.continues(own, t) {
+			continue
+		}
+		later := s.all[i+1:]
+		if j := slices.IndexFunc(later, (*Timeline).isShownNew); j >= 0 {
+			next := later[j]
+			if next.epoch <= t.epoch && !next.IsOneClusterWith(t) && now.Sub(next.start.Time) < EmptiedAge {
+				kept = append(kept, t)
+			}
+		}
+	}
+	return kept
 }
 
 // ownTimeline returns the most likely timeline of the backup's cluster, or nil. It is in doubt if another cluster has
