@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/backup/keyring"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -235,6 +236,7 @@ func (c *etcdSubject) Cluster() (engine.Cluster, bool) {
 		Identity: recordedAs(e), MaxResponse: maxResponseOf(e), Quota: engine.DefaultQuota, IsDisputed: e.Status.Repair.DataDisputed,
 		Mismatch: e.Status.Repair.LastMismatch.Time, IsOverwritten: !e.Status.Repair.OverwrittenDispute.IsZero(),
 	}
+	_, described.ForbidsDeletions = gate.Held(e)
 	if lineage := e.Status.Lineage; lineage != nil {
 		described.LastRestore.Revision, described.CompletedOperations = lineage.Revision, lineage.CompletedOperations
 	}

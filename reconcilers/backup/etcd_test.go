@@ -3,13 +3,16 @@ package backup
 import (
 	"context"
 	"maps"
+	"slices"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -82,4 +85,29 @@ func TestRestorePinsItsSnapshotUntilItIsCompleted(t *testing.T) {
 			t.Errorf("phase %q: pinned %v (%v), want %v", phase, pinned, err, want)
 		}
 	}
+}
+
+// The restore of Kubernetes has also reverted the backup's retention and window.
+func TestNothingIsPrunedWhileTheEtcdIsHeld(t *testing.T) {
+	beforeRestore(t, everyMinute, func(w *safetyWorld) {
+		t, before := w.t, w.files()
+		isGone := func(name string) bool { return !slices.Contains(w.files(), name) }
+		gate.Hold(w.etcd, "unknown")
+		must(t, w.api.Update(t.Context(), w.etcd))
+		for _, request := range []string{"2", "3"} {
+			b := w.get()
+			b.Annotations[v1alpha1.AnnotationBackupRequested] = request
+			must(t, w.api.Update(t.Context(), b))
+			w.run()
+			w.write(2 * time.Hour)
+		}
+		if w.run(); slices.ContainsFunc(before, isGone) {
+			t.Fatalf("of %v, only %v are left", before, w.files())
+		}
+		w.lists("102 101 100")
+		gate.Release(w.etcd)
+		must(t, w.api.Update(t.Context(), w.etcd))
+		w.run()
+		w.lists("102")
+	})
 }

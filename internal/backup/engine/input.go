@@ -144,7 +144,8 @@ type Cluster struct {
 	CompletedOperations []string
 	// Mismatch is when a member was last found with wrong data.
 	Mismatch time.Time
-	// ForbidsDeletions is set if the last CheckAvailable has found a restore's marker that cannot be verified.
+	// ForbidsDeletions is set if the last CheckAvailable has found a restore's marker that cannot be verified, and while an Etcd is
+	// held by a restore of Kubernetes, which has also reverted the backup's retention and window.
 	ForbidsDeletions bool
 	// HasV2Keys is set if the cluster may have keys in etcd's v2 store, which no snapshot contains.
 	HasV2Keys bool
