@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -13,8 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// CheckNoRestore fails if an unfinished operation or a new Etcd in the backup's namespace may need the backup's objects.
-// It also fails if a paused restore or any Etcd's restoreFrom names one of the objects to delete.
+// CheckNoRestore fails if an unfinished operation or a new Etcd may need the backup's objects. It also fails if a paused
+// restore or any Etcd's restoreFrom names one of the objects to delete. An Etcd in any namespace can read the store, but
+// a user who may not list all Etcds gets a check of the backup's namespace only.
 func CheckNoRestore(ctx context.Context, kube client.Reader, b v1alpha1.Backup, deleted []string) error {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
@@ -29,7 +31,11 @@ func CheckNoRestore(ctx context.Context, kube client.Reader, b v1alpha1.Backup, 
 	}
 	var operations v1alpha1.EtcdOperationList
 	var etcds v1alpha1.EtcdList
-	if err := cmp.Or(kube.List(ctx, &operations, namespace), kube.List(ctx, &etcds, namespace)); err != nil {
+	err := kube.List(ctx, &etcds)
+	if apierrors.IsForbidden(err) {
+		err = kube.List(ctx, &etcds, namespace)
+	}
+	if err := cmp.Or(err, kube.List(ctx, &operations, namespace)); err != nil {
 		return fmt.Errorf("check for unfinished restores: %w", err)
 	}
 	for _, op := range operations.Items {
@@ -42,12 +48,13 @@ func CheckNoRestore(ctx context.Context, kube client.Reader, b v1alpha1.Backup, 
 		}
 	}
 	for _, e := range etcds.Items {
+		name := client.ObjectKeyFromObject(&e)
 		switch from := cmp.Or(e.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom; {
 		case from == nil, store.Location(from.ObjectStore) != store.Location(spec.ObjectStore):
 		case e.Status.ClusterID == "", e.Status.Recovery != nil:
-			return fmt.Errorf(unfinished, "the restore of Etcd", e.Name)
+			return fmt.Errorf(unfinished, "the restore of Etcd", name)
 		case namesAny(from.Snapshot, from.Target, deleted):
-			return fmt.Errorf("spec.etcd.restoreFrom of Etcd %s names this data, so a rebuild would fail; change that field first", e.Name)
+			return fmt.Errorf("spec.etcd.restoreFrom of Etcd %s names this data, so a rebuild would fail; change that field first", name)
 		}
 	}
 	return nil
