@@ -305,7 +305,8 @@ spec:
                 description: |-
                   variables name parts of expression and messageExpression, which read them as
                   variables.NAME. A variable can read those before it, and is evaluated only
-                  when it is first read. At most 32.
+                  when it is first read. Its cost counts once towards the rule's limit. The
+                  names and selectors of live cannot read variables. At most 32.
                 items:
                   description: RuleVariable is a named expression of an AdmissionRule.
                   properties:

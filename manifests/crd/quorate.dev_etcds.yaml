@@ -205,7 +205,9 @@ spec:
                         description: |-
                           users are the etcd users of your applications, at most 64. The controller
                           writes the credentials of each into the Secret NAME-quorate-user-USER, and
-                          revokes them when the user is removed from this list.
+                          revokes them when the user is removed from this list. A restore waits until
+                          the users are set again, at most for the progress deadline. With your own
+                          certificates, deleting a user's Secret resets its username to the name here.
                         items:
                           description: EtcdUser is an etcd user that the controller
                             manages.
@@ -616,9 +618,9 @@ spec:
                               credentialsRef names a Secret with the keys accessKeyID and
                               secretAccessKey, and sessionToken for temporary credentials. For Azure,
                               the keys are accountName and accountKey. Add ca.crt (PEM) if the store's
-                              certificate is signed by a private CA. If unset, the manager uses its own
-                              cloud identity, provided that its --cloud-identity flag lists this
-                              namespace and bucket.
+                              certificate is signed by a private CA. It replaces the system's CAs. If
+                              credentialsRef is unset, the manager uses its own cloud identity, provided
+                              that its --cloud-identity flag lists this namespace and bucket.
                             properties:
                               name:
                                 description: name is the name of the referenced object.
@@ -1407,13 +1409,13 @@ spec:
                   progressDeadlineSeconds is how long the controller waits for progress,
                   from 30 to 86400 seconds. Defaults to 600. After the deadline, a
                   membership change keeps retrying and the Stalled condition reports the
-                  cause. The deadline also ends other waits. Hibernation, a scale-in or a
-                  version change proceeds without its snapshot, unless the EtcdBackup sets
-                  holdChanges. A deleted Etcd that shares an unreachable cluster leaves its
-                  members in that cluster's member list. An EtcdOperation is paused if its
-                  object store is still unreachable, its safety snapshot has not started or
-                  its seed pod is still Pending. A member that is still unhealthy is
-                  repaired; see autoRepair.
+                  cause. The deadline also ends other waits. Hibernation or a scale-in
+                  proceeds without its snapshot, unless the EtcdBackup sets holdChanges or a
+                  version change waits too. A deleted Etcd that shares an unreachable cluster
+                  leaves its members in that cluster's member list. An EtcdOperation is
+                  paused if its object store is still unreachable, its safety snapshot has
+                  not started or its seed pod is still Pending. A member that is still
+                  unhealthy is repaired; see autoRepair.
                 format: int32
                 maximum: 86400
                 minimum: 30
@@ -1487,7 +1489,8 @@ spec:
                   class:
                     description: |-
                       class is the StorageClass of the PVCs. Defaults to the cluster's default
-                      StorageClass. A change applies only to volumes that are created later.
+                      StorageClass. A change applies only to volumes that are created later, and
+                      to PVCs that are not bound yet, unless those are being restored.
                     maxLength: 253
                     minLength: 1
                     type: string

@@ -166,9 +166,9 @@ spec:
                       credentialsRef names a Secret with the keys accessKeyID and
                       secretAccessKey, and sessionToken for temporary credentials. For Azure,
                       the keys are accountName and accountKey. Add ca.crt (PEM) if the store's
-                      certificate is signed by a private CA. If unset, the manager uses its own
-                      cloud identity, provided that its --cloud-identity flag lists this
-                      namespace and bucket.
+                      certificate is signed by a private CA. It replaces the system's CAs. If
+                      credentialsRef is unset, the manager uses its own cloud identity, provided
+                      that its --cloud-identity flag lists this namespace and bucket.
                     properties:
                       name:
                         description: name is the name of the referenced object.
