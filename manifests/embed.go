@@ -56,10 +56,12 @@ var (
 	externalProtection []byte
 )
 
-// LoadProtection decodes the policy that refuses to delete the CRDs, and its binding. Each
-// call returns new objects.
-func LoadProtection() (*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error) {
-	return loadPolicy(protection, "the CRDs")
+// LoadProtection decodes the policy that refuses to delete the CRDs and the manager's namespace, and its binding, as the chart
+// installs them in that namespace. Each call returns new objects.
+func LoadProtection(namespace string) (
+	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
+) {
+	return loadPolicy(bytes.ReplaceAll(protection, []byte("'quorate-system'"), []byte("'"+namespace+"'")), "the CRDs")
 }
 
 // LoadNamespaceProtection decodes the policy that refuses to delete the namespace of a protected

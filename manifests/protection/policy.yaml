@@ -34,11 +34,13 @@ spec:
       resources: [priorityclasses]
       scope: Cluster
   # resourceNames would miss deletecollection requests, which have no name.
+  # Helm cannot label the namespace, so the chart replaces the name. An overlay of kustomize moves only the labelled Namespace.
   matchConditions:
   - name: ours
     expression: |-
       request.resource.resource == 'namespaces'
-        ? dyn(oldObject).metadata.?labels[?'app.kubernetes.io/name'].orValue('') == 'quorate'
+        ? oldObject.metadata.name == 'quorate-system'
+          || dyn(oldObject).metadata.?labels[?'app.kubernetes.io/name'].orValue('') == 'quorate'
         : request.resource.resource == 'priorityclasses'
         ? oldObject.metadata.name == 'quorate-etcd'
         : dyn(oldObject).spec.group == 'quorate.dev'

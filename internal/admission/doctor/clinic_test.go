@@ -114,7 +114,7 @@ func healthy(t *testing.T) *clinic {
 	for i := range policies {
 		objects = append(objects, served(policies[i]), bindings[i])
 	}
-	for _, load := range []policyLoader{manifests.LoadProtection, manifests.LoadNamespaceProtection} {
+	for _, load := range []policyLoader{protectionOf(DefaultNames().Namespace), manifests.LoadNamespaceProtection} {
 		policy, binding, err := load()
 		if err != nil {
 			t.Fatal(err)

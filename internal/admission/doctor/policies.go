@@ -140,14 +140,20 @@ func orStandard[T any](value *T, standard T) *T {
 
 // checkProtection looks for the policies that refuse to delete the CRDs, and the namespaces of protected Etcds.
 func checkProtection(ctx context.Context, c Config) []Finding {
-	findings := slices.Concat(
-		checkShippedPolicy(ctx, c, manifests.LoadProtection, "protection", "deleting a CRD, which can delete every Etcd"),
-		checkShippedPolicy(ctx, c, manifests.LoadNamespaceProtection, "protection", "deleting an Etcd's namespace, which deletes its data"))
-	if len(findings) > 0 {
-		return findings
+	const prevented = "deleting a CRD, which can delete every Etcd"
+	findings := checkShippedPolicy(ctx, c, protectionOf(c.Names.Namespace), "protection", prevented)
+	if len(findings) > 0 && len(checkShippedPolicy(ctx, c, protectionOf(DefaultNames().Namespace), "protection", prevented)) == 0 {
+		findings = checkNamespaceLabel(ctx, c)
 	}
-	const protected = "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it"
-	return append([]Finding{{State: OK, Seen: protected}}, checkNamespaceLabel(ctx, c)...)
+	findings = append(findings,
+		checkShippedPolicy(ctx, c, manifests.LoadNamespaceProtection, "protection", "deleting an Etcd's namespace, which deletes its data")...)
+	return summed(findings, "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it")
+}
+
+func protectionOf(namespace string) policyLoader {
+	return func() (*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error) {
+		return manifests.LoadProtection(namespace)
+	}
 }
 
 type policyLoader func() (
@@ -188,7 +194,7 @@ func checkShippedPolicy(ctx context.Context, c Config, load policyLoader, folder
 	return nil
 }
 
-// checkNamespaceLabel is for Helm, which creates the namespace without the label that the policy goes by.
+// checkNamespaceLabel is for an overlay of kustomize, which leaves the default namespace's name in the policy.
 func checkNamespaceLabel(ctx context.Context, c Config) []Finding {
 	name := c.Names.Namespace
 	namespace, err := read(ctx, c, func(ctx context.Context) (*corev1.Namespace, error) {

@@ -25,6 +25,33 @@ func TestHealthyInstallation(t *testing.T) {
 	}
 }
 
+func TestNamespaceIsProtectedByNameOrLabel(t *testing.T) {
+	for name, tc := range map[string]struct {
+		inPolicy, label string
+		want            State
+	}{
+		"Helm":                         {"etcd-system", "", OK},
+		"an overlay":                   {"quorate-system", "quorate", OK},
+		"an overlay without the label": {"quorate-system", "", Warning},
+		"another release's policy":     {"other", "", Failed},
+	} {
+		c := healthy(t)
+		c.config.Names.Namespace = "etcd-system"
+		policy, _, err := protectionOf(tc.inPolicy)()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicies().Update(t.Context(), policy, metav1.UpdateOptions{})
+		namespace := metav1.ObjectMeta{Name: "etcd-system", Labels: map[string]string{"app.kubernetes.io/name": tc.label}}
+		if err = errors.Join(err, c.kube.Tracker().Add(&corev1.Namespace{ObjectMeta: namespace})); err != nil {
+			t.Fatal(err)
+		}
+		if got := checkOf(name, checkProtection(t.Context(), c.config.withDefaults())); got.State != tc.want {
+			t.Errorf("%s: got %+v, want %s", name, got.Findings, tc.want)
+		}
+	}
+}
+
 // Each fault is found by its own check, with these words.
 func TestFaults(t *testing.T) {
 	namespace := DefaultNames().Namespace
@@ -90,9 +117,6 @@ func TestFaults(t *testing.T) {
 			_, err = api.Update(ctx, p, metav1.UpdateOptions{})
 			return err
 		}, Failed, "policy quorate-protection or its binding differs from this version's in validations"},
-		{"a namespace that Helm has created", "crd-protection", func(c *clinic) error {
-			return c.kube.Tracker().Add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
-		}, Warning, "namespace quorate-system is not protected from deletion"},
 		{"silence in a namespace that is not watched", "webhook-answers", func(c *clinic) error {
 			c.config.Prober = prober{warnings: []string{"Validation failed for ValidatingAdmissionPolicy 'quorate-unserved'"}}
 			return nil

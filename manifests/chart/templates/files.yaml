@@ -3,7 +3,7 @@ These objects are not templates. They come from elsewhere in the repository, and
 same ones that `kubectl apply -k` installs. The CRDs and the policy that protects them are
 kept on uninstall, because deleting a CRD deletes all its objects. So is the PriorityClass,
 without which the members' pods cannot be created. The policies exempt the controller by its
-user name, which contains the release's namespace.
+user name, which contains the release's namespace, and protect that namespace by its name.
 */ -}}
 {{- $header := "(?s)^#.*?\n---\n" }}
 {{- $crds := ternary "*" "quorate.dev_externaletcdbackups" (not .Values.externalBackupsOnly) }}
@@ -31,6 +31,7 @@ user name, which contains the release's namespace.
 {{ .Files.Get "files/protection/namespaces.yaml" }}
 {{- range list "policy" "priorityclass" }}
 ---
-{{ $.Files.Get (printf "files/protection/%s.yaml" .) | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}
+{{- $file := $.Files.Get (printf "files/protection/%s.yaml" .) | replace "'quorate-system'" (squote $.Release.Namespace) }}
+{{ $file | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}
 {{- end }}
 {{- end }}

@@ -183,7 +183,10 @@ func TestChart(t *testing.T) {
 	if live := administer(t, c, "get", "validatingwebhookconfigurations,validatingadmissionpolicies", "-o", "yaml"); strings.Contains(live, "!= 'system:serviceaccount:quorate-system:") {
 		t.Error("a match condition has the user name of another namespace")
 	}
+	admin := clientOf(t, c.AdminConfig())
+	awaitNamespaceVerdict(t, admin, ns, []string{"delete-wants-annotation"}) // Helm does not label it.
 	helm(t, c, "uninstall", "quorate", "--namespace="+ns)
+	awaitNamespaceVerdict(t, admin, ns, []string{"delete-wants-annotation"})
 	left := strings.Fields(administer(t, c, "get", "crd,priorityclass,validatingadmissionpolicy,validatingadmissionpolicybinding", "-o",
 		"name"))
 	wanted := []string{"validatingadmissionpolicy.admissionregistration.k8s.io/quorate-protection", "validatingadmissionpolicybinding.admissionregistration.k8s.io/quorate-protection"}
@@ -199,6 +202,8 @@ func TestChart(t *testing.T) {
 		}
 	}
 	helm(t, c, "install", "quorate", chart, "--namespace="+ns)
+	administer(t, c, "annotate", "namespace", ns, "quorate.dev/allow-delete=true")
+	awaitNamespaceVerdict(t, admin, ns, nil)
 }
 
 // renderChart returns the chart's objects for an argument of --set.

@@ -82,7 +82,7 @@ func (i *installation) run(ctx context.Context) {
 // takes it away they refuse as before; but an object cannot be brought back from there, and
 // tools that wait for what they have installed would wait for good.
 func (i *installation) protect(ctx context.Context) error {
-	policy, binding, err := manifests.LoadProtection()
+	policy, binding, err := manifests.LoadProtection(i.namespace)
 	if err != nil {
 		return err
 	}

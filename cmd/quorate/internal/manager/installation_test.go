@@ -2,6 +2,7 @@ package manager
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/go-logr/logr"
@@ -71,10 +72,10 @@ func TestTheControllerIsLeftOutInAnyNamespace(t *testing.T) {
 // What an uninstall has left as being deleted is made anew, with what its installer knows it by.
 // In an installation that is in order nothing is written.
 func TestTheProtectionIsRenewed(t *testing.T) {
-	i := movedTo(t, "quorate-system", "true")
+	i := movedTo(t, "etcd-system", "true")
 	kube := i.client.(*fake.Clientset)
 	api := kube.AdmissionregistrationV1()
-	policy, binding, err := manifests.LoadProtection()
+	policy, binding, err := manifests.LoadProtection(DefaultNamespace)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +111,10 @@ func TestTheProtectionIsRenewed(t *testing.T) {
 		}
 		p, err := api.ValidatingAdmissionPolicies().Get(t.Context(), policy.Name, metav1.GetOptions{})
 		if err != nil || p.DeletionTimestamp != nil || len(p.Finalizers) != 1 || len(p.Spec.Validations) != 1 || p.Annotations["installed-by"] != "somebody" {
-			t.Errorf("policy %+v, error %v", p.ObjectMeta, err)
+			t.Fatalf("policy %+v, error %v", p.ObjectMeta, err)
+		}
+		if condition := p.Spec.MatchConditions[0].Expression; !strings.Contains(condition, "name == 'etcd-system'") {
+			t.Errorf("the policy does not name the manager's namespace: %s", condition)
 		}
 		b, err := api.ValidatingAdmissionPolicyBindings().Get(t.Context(), policy.Name, metav1.GetOptions{})
 		if err != nil || b.Spec.PolicyName != policy.Name || !slices.Equal(b.Spec.ValidationActions, []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny}) {
