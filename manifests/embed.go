@@ -54,6 +54,8 @@ var (
 	namespaceProtection []byte
 	//go:embed webhook/external.yaml
 	externalProtection []byte
+	//go:embed webhook/keys.yaml
+	keyProtection []byte
 )
 
 // LoadProtection decodes the policy that refuses to delete the CRDs and the manager's namespace, and its binding, as the chart
@@ -77,9 +79,20 @@ func LoadNamespaceProtection() (
 func LoadExternalProtection(action string) (
 	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
 ) {
-	separator, name := []byte("\n---\n"), []byte("name: quorate-external-"+strings.ToLower(action)+"\n")
-	documents := slices.DeleteFunc(bytes.Split(externalProtection, separator), func(d []byte) bool { return !bytes.Contains(d, name) })
-	return loadPolicy(bytes.Join(documents, separator), "the objects of ExternalEtcds")
+	return loadPolicy(documentsNamed(externalProtection, "quorate-external-"+strings.ToLower(action)), "the objects of ExternalEtcds")
+}
+
+// LoadKeyProtection decodes the policy for the Secrets with backup keys that one kind names, and its binding. The kinds are
+// EtcdBackup, ExternalEtcdBackup and TalosCluster. Each call returns new objects.
+func LoadKeyProtection(kind string) (
+	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
+) {
+	return loadPolicy(documentsNamed(keyProtection, "quorate-"+strings.ToLower(kind)+"-keys"), "the keys of backups")
+}
+
+func documentsNamed(file []byte, name string) []byte {
+	separator, line := []byte("\n---\n"), []byte("name: "+name+"\n")
+	return bytes.Join(slices.DeleteFunc(bytes.Split(file, separator), func(d []byte) bool { return !bytes.Contains(d, line) }), separator)
 }
 
 func loadPolicy(file []byte, protected string) (

@@ -4,3 +4,4 @@ resources:
 - service.yaml
 - configuration.yaml
 - external.yaml
+- keys.yaml

@@ -109,7 +109,7 @@ packages:
   - path: test/suites/admission
     default: ci
     quick: [TestScaleSubresource]
-    long: [TestManyAdmissionRules, TestOtherNamespacesAreNeverHeldUp]
+    long: [TestManyAdmissionRules, TestOtherNamespacesAreNeverHeldUp, TestOtherSecretsAreNeverHeldUp]
     minutes: 3
 
   - path: test/suites/talosmachine

@@ -114,7 +114,10 @@ func healthy(t *testing.T) *clinic {
 	for i := range policies {
 		objects = append(objects, served(policies[i]), bindings[i])
 	}
-	for _, load := range []policyLoader{protectionOf(DefaultNames().Namespace), manifests.LoadNamespaceProtection} {
+	for _, load := range []policyLoader{
+		protectionOf(DefaultNames().Namespace), manifests.LoadNamespaceProtection,
+		keyProtectionOf("EtcdBackup"), keyProtectionOf("ExternalEtcdBackup"), keyProtectionOf("TalosCluster"),
+	} {
 		policy, binding, err := load()
 		if err != nil {
 			t.Fatal(err)

@@ -26,6 +26,7 @@ func TestWithoutPermissions(t *testing.T) {
 	needs := map[string]string{
 		"crds": "get customresourcedefinitions.apiextensions.k8s.io", "policies": "list validatingadmissionpolicies.admissionregistration.k8s.io",
 		"crd-protection": "get validatingadmissionpolicies.admissionregistration.k8s.io",
+		"key-protection": "get validatingadmissionpolicies.admissionregistration.k8s.io",
 		"manager":        "get deployments.apps in quorate-system", "webhook-configuration": "get validatingwebhookconfigurations.admissionregistration.k8s.io",
 		"webhook-endpoints": "get validatingwebhookconfigurations", "webhook-answers": "create etcds.quorate.dev in quorate-system",
 		"certificate-authority": "get validatingwebhookconfigurations", "serving-certificate": "get validatingwebhookconfigurations",

@@ -156,6 +156,22 @@ func protectionOf(namespace string) policyLoader {
 	}
 }
 
+// checkKeyProtection looks for the policies that refuse to delete the Secrets with the keys of backups.
+func checkKeyProtection(ctx context.Context, c Config) (findings []Finding) {
+	for _, kind := range []string{"EtcdBackup", "ExternalEtcdBackup", "TalosCluster"} {
+		if kind == "ExternalEtcdBackup" || !c.confinement.externalBackupsOnly {
+			findings = append(findings, checkShippedPolicy(ctx, c, keyProtectionOf(kind), "webhook", "deleting a backup's key")...)
+		}
+	}
+	return summed(findings, "deleting the Secret with a backup's key is refused unless the Secret is annotated to allow it")
+}
+
+func keyProtectionOf(kind string) policyLoader {
+	return func() (*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error) {
+		return manifests.LoadKeyProtection(kind)
+	}
+}
+
 type policyLoader func() (
 	*admissionregistrationv1.ValidatingAdmissionPolicy, *admissionregistrationv1.ValidatingAdmissionPolicyBinding, error,
 )

@@ -22,6 +22,7 @@ var questions = []question{
 	{"crds", checkCRDs},
 	{"policies", checkPolicies},
 	{"crd-protection", checkProtection},
+	{"key-protection", checkKeyProtection},
 	{"manager", checkManager},
 	{"webhook-configuration", checkWebhook},
 	{"component-protection", checkComponents},

@@ -104,6 +104,9 @@ func TestFaults(t *testing.T) {
 		{"nothing protects the Etcds' namespaces", "crd-protection", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicies().Delete(ctx, "quorate-etcd-namespaces", metav1.DeleteOptions{})
 		}, Failed, "policy quorate-etcd-namespaces is missing, so nothing prevents deleting an Etcd's namespace, which deletes its data"},
+		{"nothing protects a key", "key-protection", func(c *clinic) error {
+			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicies().Delete(ctx, "quorate-etcdbackup-keys", metav1.DeleteOptions{})
+		}, Failed, "policy quorate-etcdbackup-keys is missing, so nothing prevents deleting a backup's key"},
 		{"a protection that is not bound", "crd-protection", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings().Delete(ctx, "quorate-protection", metav1.DeleteOptions{})
 		}, Failed, "policy binding quorate-protection is missing, so nothing prevents deleting a CRD, which can delete every Etcd"},

@@ -86,7 +86,8 @@ func (c confinement) questions() []question {
 	switch {
 	case c.externalBackupsOnly:
 		return []question{
-			{"server-version", checkVersion}, {"crds", checkExternalBackupCRD}, {"manager", checkManager}, {"rights-of-people", checkPeople}, served,
+			{"server-version", checkVersion}, {"crds", checkExternalBackupCRD}, {"key-protection", checkKeyProtection},
+			{"manager", checkManager}, {"rights-of-people", checkPeople}, served,
 		}
 	case c.withoutEtcd || c.withoutTalos || len(c.namespaces) > 0:
 		return append(slices.Clone(questions), served)

@@ -14,13 +14,13 @@ const Unprotect = `{"spec":{"deletionProtection":false}}`
 // KubectlFunc runs kubectl in some cluster.
 type KubectlFunc func(ctx context.Context, stdin string, args ...string) (Result, error)
 
-var liftingCommand = regexp.MustCompile(`first run: kubectl (patch .*) \(deletion-protection\)`)
+var liftingCommand = regexp.MustCompile(`first run: kubectl ((?:patch|annotate) .*) \((?:deletion-protection|dependency-kept)\)`)
 
 // maxRefusals is more than any test has Etcds in one namespace, whose refusal names one of them at a time.
 const maxRefusals = 50
 
-// DeleteAnyway runs kubectl as a user does who means a deletion. After a refusal by deletion-protection, it runs the commands that the
-// refusal gives, and tries again. It returns the first result without such a refusal.
+// DeleteAnyway runs kubectl as a user does who means a deletion. After a refusal by deletion-protection, or for a backup's key, it runs the
+// commands that the refusal gives, and tries again. It returns the first result without such a refusal.
 func DeleteAnyway(ctx context.Context, kubectl KubectlFunc, args ...string) (Result, error) {
 	result, err := kubectl(ctx, "", args...)
 	for range maxRefusals {

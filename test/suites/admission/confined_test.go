@@ -40,8 +40,8 @@ func TestExternalBackupsOnly(t *testing.T) {
 	t.Cleanup(func() { must(t, c.Stop()) })
 	helm(t, c, "install", "quorate", filepath.Join(shared.Root, "manifests", "chart"), "--namespace="+world.Namespace, "--create-namespace",
 		"--set=externalBackupsOnly=true,watchNamespaces={kube-system}")
-	if count := strings.Count(helm(t, c, "get", "manifest", "quorate", "--namespace="+world.Namespace), "\nkind: "); count != 12 {
-		t.Errorf("the chart installs %d objects, and the manual says 12", count)
+	if count := strings.Count(helm(t, c, "get", "manifest", "quorate", "--namespace="+world.Namespace), "\nkind: "); count != 14 {
+		t.Errorf("the chart installs %d objects, want 14", count)
 	}
 	pod := deployment(t, clientOf(t, c.AdminConfig())).Spec.Template.Spec
 	if !slices.Contains(pod.Tolerations, corev1.Toleration{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists}) {

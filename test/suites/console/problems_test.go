@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/go-rod/rod/lib/input"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -220,7 +219,7 @@ func TestWrongInputReturnsToItsForm(t *testing.T) {
 		shows(t, tab, "form [role=alert]", want)
 	}
 	tab.Go(c.Base + compare)
-	must(t, admin.Delete(t.Context(), &corev1.Secret{ObjectMeta: s.named("vault")}))
+	must(t, shared.DeleteAnyway(t.Context(), "-n", s.namespace, "secret", "vault"))
 	tab.TabTo("Compare")
 	tab.Leave(input.Enter)
 	shows(t, tab, "form [role=alert]", "vault")

@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/test/harness/faketalos"
@@ -20,7 +19,7 @@ func TestBundleMissingThenBrokenThenRight(t *testing.T) {
 	f := newFleet(t, plan{controlPlanes: 3})
 	id := f.id("cp-3")
 	f.count(1)
-	must(t, admin.Delete(t.Context(), &corev1.Secret{ObjectMeta: f.meta(secretName)}))
+	must(t, shared.DeleteAnyway(t.Context(), "-n", f.ns, "secret", secretName))
 	must(t, f.deleteAs(controller, "cp-3")) // admission goes by a report that ends with the bundle
 	f.removal("cp-3", v1alpha1.ReasonEtcdMemberRemovalFailed, secretName)
 	if c := f.condition("cp-3"); c.Status != "False" {

@@ -302,7 +302,11 @@
   accepted: This is how these credentials are rotated.
 - resources: [secrets]
   names: ^identity$
-  verbs: [delete, deletecollection, patch, update]
+  verbs: [delete, deletecollection]
+  refused: dependency-kept
+- resources: [secrets]
+  names: ^identity$
+  verbs: [patch, update]
   accepted: >-
     The backup's key is in the user's own Secret, which a rotation overwrites. The Etcd keeps its data, and the snapshots are
     restored with the copy that the manual requires outside the cluster.
