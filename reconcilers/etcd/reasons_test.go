@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -218,21 +219,33 @@ func TestWrongVotersAdviseNoRestartThatCostsTheQuorum(t *testing.T) {
 	l.wantStatus("Do not restart the pod yet", "repair main-2 first")
 }
 
+// withoutReports lets the agents answer everything but a request for their status.
+type withoutReports struct{ http.RoundTripper }
+
+func (w withoutReports) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Path == "/status" {
+		return nil, errSilent
+	}
+	return w.RoundTripper.RoundTrip(request)
+}
+
 func TestUpgradeWaitsWhileVotersAreAtRisk(t *testing.T) {
-	for name, harm := range map[string]func(*life){
-		"wrong voters":     func(l *life) { l.reportFromAgents(map[string]any{"wrongVoters": true}) },
-		"unchecked voters": func(l *life) { l.reportFromAgents(map[string]any{"votersUnchecked": "permission denied"}) },
-		"a failed correction": func(l *life) {
-			l.pod(0).Status.InitContainerStatuses[0].State.Terminated.Message = "WarnCorrectionFailed: the database and the log disagree\n"
-		},
+	for name, c := range map[string]struct {
+		harm func(*life)
+		want string
+	}{
+		"wrong voters":     {func(l *life) { l.reportFromAgents(map[string]any{"wrongVoters": true}) }, "main-0 has the wrong voters"},
+		"unchecked voters": {func(l *life) { l.reportFromAgents(map[string]any{"votersUnchecked": "denied"}) }, "cannot be checked: denied"},
+		"no report":        {func(l *life) { l.r.agents = withoutReports{l} }, "the voters of main-0 cannot be checked"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := healthyLifeWithTLS(t)
 			check := l.unchanged(0, 1, 2)
-			harm(l)
+			l.reportFromAgents(nil)
+			c.harm(l)
 			l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Version = "3.7.3" })
 			l.passFor(2 * time.Minute)
-			l.wantStatus("Waiting to roll out etcd 3.7.3", "VotersAtRisk")
+			l.wantStatus("Waiting to roll out etcd 3.7.3", c.want)
 			check()
 
 			l.reportFromAgents(nil)
@@ -242,6 +255,32 @@ func TestUpgradeWaitsWhileVotersAreAtRisk(t *testing.T) {
 				t.Errorf("after the remedy, the members run %s", l.etcd().Status.Version)
 			}
 		})
+	}
+}
+
+func TestPodThatRestartsToCorrectItsVotersKeepsItsRelease(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	l.reportFromAgents(map[string]any{"wrongVoters": true})
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Version = "3.7.3" })
+	l.passFor(2 * time.Minute)
+
+	l.reportFromAgents(nil) // An agent whose etcd has stopped does not check the voters.
+	l.pod(0).DeletionTimestamp = new(metav1.NewTime(l.clock.Now()))
+	l.pass()
+	if image := render.EtcdImageOf(one[*appsv1.StatefulSet](l.apiStore, "main")); strings.Contains(image, "3.7") {
+		t.Errorf("the pod's successor gets the image %s", image)
+	}
+}
+
+// A correction can fail at every start. If the voters are right all the same, the upgrade is what ends the risk.
+func TestFailedCorrectionDoesNotHoldAnUpgrade(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	l.reportFromAgents(nil)
+	l.pod(0).Status.InitContainerStatuses[0].State.Terminated.Message = "WarnCorrectionFailed: the database and the log disagree\n"
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Version = "3.7.3" })
+	l.passFor(5 * time.Minute)
+	if l.wantReady(); l.etcd().Status.Version != "3.7.3" {
+		t.Errorf("the members run %s", l.etcd().Status.Version)
 	}
 }
 

@@ -132,6 +132,7 @@ func (f *features) steps() []holdableStep {
 		// Hold back changes that the cluster is not ready for.
 		step("hold minor change", f.upgrade.HoldMinorChange).despiteHold(),      // An unhealthy cluster keeps its release.
 		step("flush legacy WAL", f.upgrade.FlushLegacyWALEntries).despiteHold(), // It writes, so only for a release that is not held.
+		step("check voters", f.upgrade.HoldForWrongVoters).despiteHold(),        // etcd 3.7 would keep wrong voters.
 		step("snapshot before change", f.snapshots.SnapshotBeforeChange),        // As late as possible. An operation has its own request.
 		step("end downgrade", f.upgrade.EndDowngrade).despiteHold(),             // It holds the release, so that no new downgrade starts.
 		step("start downgrade", f.upgrade.StartDowngrade),                       // It converts the data, so it follows the snapshot.

@@ -45,7 +45,7 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		why = whyUnconverted(s, target)
 	case requested.Minor > max(current.Minor, running.Cluster.Minor) && !target.Known() && s.IsImageVerified():
 		// If no member serves with the current image, another image may be what heals the cluster.
-		why = cmp.Or(whyUnhealthy(s), whyVotersAtRisk(s, current))
+		why = whyUnhealthy(s)
 	}
 	if why != "" {
 		r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: %s", requested, diagnose.WithPeriod(why)))
@@ -60,14 +60,6 @@ func whyUnhealthy(s *state.Observed) string {
 		return noAnswer
 	}
 	return cmp.Or(strings.Join(diagnose.UnhealthyMembers(s), "; "), diagnose.Alarms(s))
-}
-
-// whyVotersAtRisk keeps the members on etcd 3.6 while a restart can still correct their voters. An upgrade would keep the wrong ones.
-func whyVotersAtRisk(s *state.Observed, current guard.Release) string {
-	if reason, _ := diagnose.Voters(s); reason == "" || current.Minor != 6 {
-		return ""
-	}
-	return "Quorate corrects the voters only for etcd 3.6, so first resolve the condition " + v1alpha1.ConditionVotersAtRisk
 }
 
 // whyMixed is empty if all members belong to this Etcd and run the given minor release.

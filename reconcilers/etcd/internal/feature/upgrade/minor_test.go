@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -34,10 +33,6 @@ func healthy() *state.Observed {
 	return s
 }
 
-func haveWrongVoters(s *state.Observed) {
-	s.Agents = map[string]agent.StatusReport{"main-0": {WrongVoters: true}}
-}
-
 func TestHoldMinorChange(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
@@ -47,8 +42,6 @@ func TestHoldMinorChange(t *testing.T) {
 		{"an upgrade of a healthy cluster", func(*state.Observed) {}, false},
 		{"an unhealthy member", func(s *state.Observed) { s.View.Members[0].Healthy = false }, true},
 		{"a patch release may heal it", func(s *state.Observed) { s.View.Members[0].Healthy, s.Etcd.Spec.Etcd.Version = false, "3.6.17" }, false},
-		{"wrong voters", haveWrongVoters, true},
-		{"a patch release corrects wrong voters", func(s *state.Observed) { haveWrongVoters(s); s.Etcd.Spec.Etcd.Version = "3.6.17" }, false},
 		{"a downgrade has converted no database", func(s *state.Observed) {
 			s.Etcd.Spec.Etcd.Version, s.Etcd.Status.Downgrade, s.View.ClusterVersion = "3.5.30", "3.5.0", "3.5.0"
 		}, true},

@@ -28,9 +28,8 @@ const (
 // agent reports that it has none. A member that is restarted earlier does not come back.
 func (r *Reconciler) FlushLegacyWALEntries(ctx context.Context) error {
 	s := r.State
-	image, release := desired.RequestedImage(s)
-	// A restored cluster has new WALs, and those of a cluster in a downgrade have run on the newer release.
-	if r.Out.ReleaseHeld || s.IsRejoining() || s.Etcd.Status.Downgrade != "" || !dropsLegacyEntries(s, image, release) {
+	release, isLeaving := r.leavesEtcd36()
+	if !isLeaving {
 		return nil
 	}
 	if s.View == nil {
@@ -54,6 +53,14 @@ func (r *Reconciler) FlushLegacyWALEntries(ctx context.Context) error {
 	r.Observe.RefreshMembers(ctx)
 	r.Out.ReleaseHeld = s.View == nil
 	return nil
+}
+
+// leavesEtcd36 returns the requested release, and whether the members' disks are about to run on a later etcd than 3.6 for the first time.
+func (r *Reconciler) leavesEtcd36() (guard.Release, bool) {
+	s := r.State
+	image, release := desired.RequestedImage(s)
+	// A restored cluster has new WALs, and those of a cluster in a downgrade have run on the newer release.
+	return release, !r.Out.ReleaseHeld && !s.IsRejoining() && s.Etcd.Status.Downgrade == "" && dropsLegacyEntries(s, image, release)
 }
 
 // dropsLegacyEntries reports whether a release is the cluster's first that cannot read entries of
