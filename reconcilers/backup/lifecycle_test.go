@@ -101,6 +101,9 @@ func TestOnlyAnEarlyExpiryOfChangesRaisesAnAlarm(t *testing.T) {
 }
 
 func TestLastSnapshotIsReportedBeforeItExpires(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a month four times")
+	}
 	for name, stop := range map[string]func(*safetyWorld){
 		"hibernated": func(w *safetyWorld) {
 			w.etcd.Status.Replicas = 0

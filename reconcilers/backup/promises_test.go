@@ -20,6 +20,9 @@ import (
 )
 
 func TestStatusNamesAnEarlierEtcd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates weeks of recording")
+	}
 	for clusterID, isAdopted := range map[uint64]bool{0xe7: true, 0xe8: false} {
 		beforeRestore(t, everyMinute, func(w *safetyWorld) {
 			w.setContinuous(nil)
@@ -111,6 +114,9 @@ func TestNewStoreThatFailsAtFirstHasLostNothing(t *testing.T) {
 
 // A first part can be the only base of a range, so users must be able to name it.
 func TestFirstPartIsListedWhileItIsKept(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a week")
+	}
 	beforeRestore(t, nil, func(w *safetyWorld) {
 		w.begin(nightly.Name)
 		w.setContinuous(everyMinute)

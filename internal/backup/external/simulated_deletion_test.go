@@ -10,6 +10,9 @@ import (
 )
 
 func TestDataSurvivesAMassDeletionAndAWeekOfHourlySnapshots(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a week of hourly snapshots")
+	}
 	for name, kind := range map[string]writerKind{"command": command, "resource": resource, "Talos": talos} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

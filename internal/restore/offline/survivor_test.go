@@ -212,6 +212,9 @@ const otherCA = "-----BEGIN CERTIFICATE-----\nb3RoZXI=\n-----END CERTIFICATE----
 
 // Each obstacle prevents every change, until the user does what the refusal says.
 func TestRecoveryIsRefused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("replays the disks of three members for each case")
+	}
 	damaged := diskOf(1, 50).Files(t)
 	damaged["snap/db"] = bytes.Repeat([]byte("damaged "), 1<<12)
 	foreign := diskOf(2, 39)
