@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -255,20 +254,6 @@ func TestUpgradeWaitsWhileVotersAreAtRisk(t *testing.T) {
 				t.Errorf("after the remedy, the members run %s", l.etcd().Status.Version)
 			}
 		})
-	}
-}
-
-func TestPodThatRestartsToCorrectItsVotersKeepsItsRelease(t *testing.T) {
-	l := healthyLifeWithTLS(t)
-	l.reportFromAgents(map[string]any{"wrongVoters": true})
-	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Version = "3.7.3" })
-	l.passFor(2 * time.Minute)
-
-	l.reportFromAgents(nil) // An agent whose etcd has stopped does not check the voters.
-	l.pod(0).DeletionTimestamp = new(metav1.NewTime(l.clock.Now()))
-	l.pass()
-	if image := render.EtcdImageOf(one[*appsv1.StatefulSet](l.apiStore, "main")); strings.Contains(image, "3.7") {
-		t.Errorf("the pod's successor gets the image %s", image)
 	}
 }
 

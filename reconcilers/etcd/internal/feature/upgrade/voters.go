@@ -27,10 +27,6 @@ func (r *Reconciler) HoldForWrongVoters(ctx context.Context) error {
 
 func (r *Reconciler) whyVotersAreInDoubt(ctx context.Context, ordinal int) string {
 	name := r.State.Names.Pod(ordinal)
-	// The successor of a deleted pod would start with the new release, and so without the correction.
-	if pod := r.State.Pod(ordinal); pod == nil || pod.DeletionTimestamp != nil {
-		return "pod " + name + " is restarting"
-	}
 	switch report, err := r.Remote.StatusReport(ctx, ordinal); {
 	case err != nil:
 		return "the voters of " + name + " cannot be checked: " + diagnose.CallFailure(err.Error())
