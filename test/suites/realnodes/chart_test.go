@@ -51,7 +51,7 @@ type chart struct {
 	values []string
 }
 
-// Load makes a writer connect anew after a failure. The Service also leads to pods whose members have not started, and one client
+// Load makes a writer reconnect after a failure. The Service also leads to pods whose members have not started, and one client
 // would wait longer and longer between its attempts.
 func (c *chart) Load(context.Context) (realnode.Etcd, error) { return c.Etcd, nil }
 
