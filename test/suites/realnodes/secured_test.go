@@ -265,11 +265,12 @@ func enableByHand(t *testing.T, e realnode.Etcd) string {
 	return "kept"
 }
 
+// With TLS, Quorate would log in with its certificate, and need no password.
 func TestAuthenticationEnabledByHand(t *testing.T) {
 	installed(t)
 	s := secured{t, realnode.Etcd{Cluster: shared, Namespace: "default", Name: "manual"}}
 	t.Cleanup(func() { kubectlLater(t, "delete", "--wait=false", "etcd/manual", "secret/manual-root") })
-	kubectlInput(t, manifest(t, s.Name, 3), "apply", "-f", "-")
+	kubectlInput(t, manifest(t, s.Name, 3, insecure), "apply", "-f", "-")
 	s.settle(3)
 	s.setPassword(enableByHand(t, s.Etcd))
 	kubectl(t, "delete", "pod", "manual-1")
