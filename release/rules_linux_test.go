@@ -38,10 +38,16 @@ func TestRulesInTheImage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	// The sample for TLS is an alternative to etcd.yaml. Two Etcds with one name fail the check.
+	if err := os.Remove(filepath.Join(root, "tmp", "manifests/samples/etcd-tls.yaml")); err != nil {
+		t.Fatal(err)
+	}
 	for file, text := range window {
 		write(t, filepath.Join(root, "tmp", "window", file), text, 0o644)
 	}
-	for _, command := range []string{"test cel/rules/...", "test window", "check --rules cel/rules/samples manifests/samples"} {
+	for _, command := range []string{
+		"test cel/rules/...", "test window", "check --rules cel/rules/samples --namespace-labels environment=production manifests/samples",
+	} {
 		cmd := exec.CommandContext(t.Context(), "/quorate", strings.Fields("policy "+command)...)
 		cmd.Dir, cmd.Env, cmd.SysProcAttr = "/tmp", []string{}, &syscall.SysProcAttr{Chroot: root}
 		if os.Getuid() != 0 { // Only the root of a user namespace may change its root directory.

@@ -69,8 +69,8 @@ spec: {etcdRef: {name: journal}, schedule: "@weekly", `+strings.Replace(store, "
 	}
 
 	writeFiller(t, e, 24_000)
-	if snapshots := kubectl(t, "get", "etcdbackup/journal", "-o", "jsonpath={.status.snapshots[*].name}"); len(strings.Fields(snapshots)) != 2 {
-		t.Errorf("want one snapshot of each version, got %s", snapshots)
+	if snapshots := kubectl(t, "get", "etcdbackup/journal", "-o", "jsonpath={.status.snapshots[*].name}"); len(strings.Fields(snapshots)) != 3 {
+		t.Errorf("want the backup's first snapshot and one of each version, got %s", snapshots)
 	}
 	// The first member to return renews the dispute, whose new snapshots must not hide the one with the good value.
 	const earlier = "These snapshots are from the disagreement at"

@@ -88,7 +88,7 @@ func quotaAgainstUpdate(c *cell) {
 
 func missingSecretAgainstUpdate(c *cell) {
 	must(c.t, c.CreatePeerSecret(c.t.Context()))
-	c.create(1, "    peerTLS: {secretRef: {name: "+realnode.PeerSecret+"}}")
+	c.create(1, insecure, "    peerTLS: {secretRef: {name: "+realnode.PeerSecret+"}}")
 	w := written(c.t, c.Etcd)
 	c.add(c.DeletePeerSecret(c.t.Context()))
 	c.changeOptions()
