@@ -26,7 +26,7 @@ const (
 	limit = 4 * time.Minute
 )
 
-// The first three members have nodes of their own, so that a power loss there hits neither PostgreSQL nor the manager.
+// The first three members have nodes of their own, so that a power loss there does not hit PostgreSQL, the manager or DNS.
 var (
 	memberNodes = []string{"n1", "n2", "n3"}
 	otherNodes  = []string{"n4", "n5"}
@@ -77,7 +77,11 @@ func start(t *testing.T) *fixture {
 	f.must(err)
 	// An image needs at least one file.
 	f.must(f.LoadImage(ctx, realnode.Image{Name: "example.com/empty:1", Files: []string{filepath.Join(f.Root(), "go.mod")}}))
-	f.avoidNodes(memberNodes, func() { f.must(f.InstallDefaults(ctx)) })
+	f.avoidNodes(memberNodes, func() {
+		f.kubectl("-n", "kube-system", "delete", "pods", "-l", "k8s-app=kube-dns")
+		f.kubectl("-n", "kube-system", "rollout", "status", "deployment/coredns")
+		f.must(f.InstallDefaults(ctx))
+	})
 
 	f.announce("creating the Etcd")
 	f.etcd = realnode.Etcd{Cluster: f.Cluster, Namespace: "default", Name: "orders"}
