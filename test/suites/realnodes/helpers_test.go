@@ -88,7 +88,7 @@ func installed(t *testing.T) {
 	}
 }
 
-// insecure is for the manifest of an Etcd in whose pods a test runs etcdctl.
+// insecure is for the manifest of an Etcd that must admit clients without a certificate, such as etcdctl in its pods.
 const insecure = "    insecure: true"
 
 // manifest is a first Etcd: no Secrets, no zones.
