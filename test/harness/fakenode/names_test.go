@@ -21,7 +21,7 @@ func namesResolve(t *testing.T, ns string) {
 	for name, want := range map[string]int{
 		"main-1.main-peer." + ns + ".svc":               1,
 		"main-1.main-peer." + ns + ".svc.cluster.local": 1,
-		"main-peer." + ns + ".svc":                      3,
+		"main-peer." + ns + ".svc":                      4, // The members, and 127.0.0.1, from which they all connect.
 		"main." + ns:                                    1,
 		"main." + ns + ".svc":                           1,
 		"main." + ns + ".svc.cluster.local.":            1,
