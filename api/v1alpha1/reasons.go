@@ -37,6 +37,9 @@ const (
 	// ReasonNoReadyPod means that the members are healthy, but the client Service has no
 	// endpoints, because no pod is ready.
 	ReasonNoReadyPod = "NoReadyPod"
+	// ReasonVersionUndecided means that the members are healthy, but etcd has not reported a
+	// cluster version yet.
+	ReasonVersionUndecided = "VersionUndecided"
 	// ReasonAlarmRaised means that etcd rejects writes, or all requests, because a member has
 	// raised an alarm.
 	ReasonAlarmRaised = "AlarmRaised"

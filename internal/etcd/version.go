@@ -21,9 +21,13 @@ func (c *Client) clusterVersion(ctx context.Context, clientURLs []string) string
 	return ""
 }
 
-// undecided is what a new cluster says until all members have told their releases, which
-// takes as long as one of them is down. No release that runs here has it.
-const undecided = "3.0.0"
+// setClusterVersion records the leader's answer. A new cluster says "not_decided" at first. If the leader cannot ask every member for
+// its release, it then says 3.0.0 until it can. No release that runs here has that version.
+func (v *View) setClusterVersion(answer string) {
+	if v.VersionUndecided = answer == "not_decided" || answer == "3.0.0"; !v.VersionUndecided {
+		v.ClusterVersion = answer
+	}
+}
 
 // maxVersion is more than an answer to /version is long, in bytes.
 const maxVersion = 4096
@@ -46,9 +50,6 @@ func (c *Client) versionAt(ctx context.Context, url string) (string, error) {
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxVersion)).Decode(&answer); err != nil {
 		return "", fmt.Errorf("read the cluster version: %w", err)
-	}
-	if answer.Cluster == undecided {
-		return "", nil
 	}
 	return answer.Cluster, nil
 }

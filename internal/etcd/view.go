@@ -33,8 +33,10 @@ type View struct {
 	// Unlocated names the members that count as unhealthy because Options.Locate has no URL for them.
 	Unlocated []string
 	// ClusterVersion is etcd's own, such as 3.6.0, as the leader has it; empty if it did
-	// not say, or was not asked.
+	// not say, was not asked, or has not decided.
 	ClusterVersion string
+	// VersionUndecided is set if the leader has answered that the cluster has no version of its own yet.
+	VersionUndecided bool
 	// Revision is the highest revision that a member has reported.
 	Revision int64
 }
@@ -112,7 +114,8 @@ func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Me
 		})
 	}
 	asked.Wait()
-	v.ClusterVersion, _ = version.Load().(string)
+	answer, _ := version.Load().(string)
+	v.setClusterVersion(answer)
 	v.Unasked = slices.Contains(unasked, true)
 	for i, text := range complaints {
 		v.ClientURLs[members[i].ID], v.Revision = answeredAt[i], max(v.Revision, revisions[i])

@@ -90,7 +90,7 @@ type fleetEtcd struct {
 }
 
 func (e fleetEtcd) View(context.Context) (*etcdclient.View, error) {
-	v := &etcdclient.View{ClusterID: 0xc1, ClientURLs: map[uint64][]string{}}
+	v := &etcdclient.View{ClusterID: 0xc1, ClusterVersion: "3.6.0", ClientURLs: map[uint64][]string{}}
 	n := render.Names{Etcd: &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: e.name}}}
 	for i := range 3 {
 		pod, name := e.f.pod(n.Pod(i)), n.Pod(i)

@@ -18,6 +18,7 @@ import (
 func TestReadyAfterTheLastPodIsReplaced(t *testing.T) {
 	f := observedWith(func(*destroyedObjects) {})
 	f.state.View = &etcdclient.View{ClusterID: 0xc1, Members: newDestroyedObjects().members}
+	f.out.Status.ClusterVersion = "3.6.0"
 	last := f.state.Pods[2]
 	old, unready := *last.DeepCopy(), *last.DeepCopy()
 	old.Labels[appsv1.ControllerRevisionHashLabelKey] = "r1"

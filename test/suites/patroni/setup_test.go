@@ -90,8 +90,6 @@ func start(t *testing.T) *fixture {
 		f.must(f.etcd.WaitSettled(f.bound(ctx), 3))
 	})
 	f.etcd.TLS = f.rootCertificate()
-	// As the manual says: Patroni chooses its API once, by the cluster version, which can be 3.0 until etcd has decided it.
-	f.kubectl("wait", "--for=jsonpath={.status.clusterVersion}", "--timeout="+limit.String(), "etcd/orders")
 
 	f.announce("starting Patroni")
 	f.avoidNodes(memberNodes, func() {

@@ -140,6 +140,9 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason string, _ v1alph
 		// The controller reaches the members by their own names, before any client can.
 		return v1alpha1.ReasonNoReadyPod,
 			plain(diagnose.Sentences("No pod is ready, so Service "+s.Names.ClientService()+" has no endpoints", diagnose.ProbeFailure(s)))
+	case s.View.VersionUndecided, out.Status.ClusterVersion == "":
+		// Clients such as Patroni choose their API once, by the cluster version.
+		return v1alpha1.ReasonVersionUndecided, diagnose.UndecidedVersion(s)
 	}
 	return "", v1alpha1.Problem{}
 }
