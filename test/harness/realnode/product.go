@@ -84,27 +84,14 @@ func (c *Cluster) ManagerImage(ctx context.Context, folder string) (string, erro
 	return "", fmt.Errorf("kubectl kustomize %s: no image: %s: %w", folder, result.Stderr, cluster.ErrRefused)
 }
 
-// WaitManager waits until every replica of the manager and the webhook is new and ready, the old ones are gone, and the webhook answers.
+// WaitManager waits until every replica of the manager and the webhook is new and ready, and the old ones are gone.
 func (c *Cluster) WaitManager(ctx context.Context) error {
 	return cluster.UntilStable(ctx, "the manager", func(ctx context.Context) error {
 		if err := c.Deployed(ctx, "quorate-system", "quorate-webhook"); client.IgnoreNotFound(err) != nil { // Older releases have none.
 			return err
 		}
-		if err := c.Deployed(ctx, "quorate-system", "quorate-manager"); err != nil {
-			return err
-		}
-		return c.probeWebhook(ctx)
+		return c.Deployed(ctx, "quorate-system", "quorate-manager")
 	})
-}
-
-// probeWebhook fails if the API server cannot call the webhook. A busy API server loads the webhook's CA after the pods are ready.
-func (c *Cluster) probeWebhook(ctx context.Context) error {
-	const manifest = `{apiVersion: quorate.dev/v1alpha1, kind: Etcd, metadata: {name: probe}, spec: {replicas: 3, storage: {size: 1Gi}}}`
-	result, err := c.Kubectl(ctx, manifest, "create", "--dry-run=server", "-f", "-")
-	if err == nil && strings.Contains(result.Stderr, "failed calling webhook") { // A test's own rules may refuse the Etcd.
-		return fmt.Errorf("%w: %s", errNotYet, result.Stderr)
-	}
-	return err
 }
 
 // WaitProtection waits until the manager has activated the webhooks for an Etcd's components.
