@@ -70,7 +70,8 @@ var (
 // ErrRaced ends a pass in which others were always faster; the next one goes on.
 var ErrRaced = errors.New("other replicas changed the CA concurrently")
 
-// ErrAwaiting is the result of a read-only Sync while another Keeper has yet to create or publish the CA.
+// ErrAwaiting is the result of a read-only Sync while another Keeper has yet to create or publish the CA, and of any Sync while a new
+// installation has yet to create the configuration.
 var ErrAwaiting = errors.New("waiting for the manager to publish the CA")
 
 // New checks the options.
@@ -156,7 +157,7 @@ func (k *Keeper) Sync(ctx context.Context) error {
 		}
 		step := Decide(v.authority, v.live, v.now, k.Policy)
 		switch {
-		case k.ReadOnly && (step == Begin || step == Publish):
+		case k.ReadOnly && (step == Begin || step == Publish), step == Rest && v.authority.awaitsConfiguration(v.live, v.now, k.Policy):
 			return ErrAwaiting
 		case k.ReadOnly, step == Rest:
 			return nil

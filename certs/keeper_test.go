@@ -96,8 +96,9 @@ func TestLatePublishIsRefused(t *testing.T) {
 func TestAbsentConfigurationStaysAbsent(t *testing.T) {
 	clock := clocktesting.NewFakeClock(start)
 	w := newWorld(1, 0)
-	w.config = nil
 	k := keeperIn(t, w, clock)
+	sync1(t, k)
+	w.config = nil
 	sync1(t, k)
 	if w.config != nil {
 		t.Error("the configuration was created: deleting it must stay the remedy")
