@@ -25,15 +25,15 @@ func (l *life) wantUndecidedVersion(want v1alpha1.ProblemSeverity) {
 
 // Patroni chooses its API once, by the cluster version, so it must not be started on a Ready Etcd that still reports 3.0.
 func TestNewEtcdIsReadyOnceItsVersionIsDecided(t *testing.T) {
-	for name, isUndecided := range map[string]bool{"the leader has not decided": true, "the leader does not answer": false} {
-		t.Run(name, func(t *testing.T) {
+	for advice, isUndecided := range map[string]bool{"failed to reach the peer URL": true, "HTTP requests": false} {
+		t.Run(advice, func(t *testing.T) {
 			l := newLifeOnThreeNodes(t)
 			l.alterEtcd(func(v *etcdclient.View) { v.ClusterVersion, v.VersionUndecided = "", isUndecided }, nil)
 			l.passFor(5 * time.Minute)
 			l.wantUndecidedVersion(v1alpha1.SeverityInfo)
 			l.passFor(10 * time.Minute)
 			l.wantUndecidedVersion(v1alpha1.SeverityWarning)
-			l.wantStatus("failed to reach the peer URL")
+			l.wantStatus(advice)
 
 			l.r.Dial = l.dial
 			l.pass()

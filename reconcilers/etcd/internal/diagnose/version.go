@@ -14,8 +14,11 @@ func UndecidedVersion(s *state.Observed) v1alpha1.Problem {
 	if ready := s.Condition(v1alpha1.ConditionReady); ready != nil && ready.Reason == v1alpha1.ReasonVersionUndecided &&
 		s.Clock.Since(ready.LastTransitionTime.Time) >= s.ProgressDeadline() {
 		p.Severity = v1alpha1.SeverityWarning
-		p.Detail = "The leader decides it once it reaches every member at its peer URL"
-		p.Steps = conditions.Do(`Look for "failed to reach the peer URL" in the logs of the leader's container ` + render.EtcdContainer)
+		p.Steps = conditions.Do("Check that the manager's HTTP requests for /version reach the leader's client port")
+		if s.View.VersionUndecided {
+			p.Detail = "The leader decides it once it reaches every member at its peer URL"
+			p.Steps = conditions.Do(`Look for "failed to reach the peer URL" in the logs of the leader's container ` + render.EtcdContainer)
+		}
 	}
 	return conditions.WithMessage(p)
 }
