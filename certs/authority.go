@@ -155,18 +155,12 @@ func (a Authority) published(now time.Time, p Policy) bool {
 	return !a.PublishedAt.IsZero() && !now.Before(earlier(a.SeenAt, a.PublishedAt.Add(p.Skew)).Add(p.Grace))
 }
 
-// awaitsConfiguration reports whether an installation seems to be under way. It creates the configuration last, which can be after the
-// pods have started. The wait is limited, because a tool may create the configuration only once the pods are ready.
-func (a Authority) awaitsConfiguration(live Live, now time.Time, p Policy) bool {
-	return !live.Found && a.PublishedAt.IsZero() && now.Before(a.PromotedAt.Add(p.Grace))
-}
-
 // Accepted lists what API servers can be expected to trust. An authority that
 // began anew while another's leaves were served is left out until it has settled:
 // a replica that has no other leaf is better not ready yet.
 func (a Authority) Accepted(live Live, now time.Time, p Policy) []*x509.Certificate {
 	trusted := live.Trusted()
-	if !live.Found && !a.awaitsConfiguration(live, now, p) { // nobody calls
+	if !live.Found { // nobody calls
 		trusted = a.Wanted()
 	}
 	if a.Current == nil || len(a.Previous) == 0 || a.settled(now, p) {

@@ -59,7 +59,13 @@ type Keeper struct {
 	seen  struct{ published, at time.Time }
 	leaf  atomic.Pointer[tls.Certificate]
 	roots atomic.Pointer[x509.CertPool]
+	// installingUntil is when the Keeper stops waiting for a configuration that it has never seen.
+	installingUntil time.Time
 }
+
+// installationTime is how long a replica that starts without the configuration stays unready. An installation creates the configuration
+// last. The wait is limited, because people may have deleted it, and a tool may create it only once the pods are ready.
+const installationTime = time.Minute
 
 // What is returned before the first look at the API server.
 var (
@@ -70,9 +76,9 @@ var (
 // ErrRaced ends a pass in which others were always faster; the next one goes on.
 var ErrRaced = errors.New("other replicas changed the CA concurrently")
 
-// ErrAwaiting is the result of a read-only Sync while another Keeper has yet to create or publish the CA, and of any Sync while a new
-// installation has yet to create the configuration.
-var ErrAwaiting = errors.New("waiting for the manager to publish the CA")
+// ErrAwaiting is the result of a Sync that should soon be repeated: another Keeper has yet to create or publish the CA, or the
+// configuration is absent, and would refuse requests from its creation until it has the CA.
+var ErrAwaiting = errors.New("waiting for the CA to be published")
 
 // New checks the options.
 func New(o Options) (*Keeper, error) {
@@ -88,7 +94,7 @@ func New(o Options) (*Keeper, error) {
 	if o.OnExpiry == nil {
 		o.OnExpiry = func(string, time.Time) {}
 	}
-	return &Keeper{Options: o}, nil
+	return &Keeper{Options: o, installingUntil: o.Clock.Now().Add(installationTime)}, nil
 }
 
 // GetCertificate serves the newest leaf, or fails with ErrNoLeaf.
@@ -100,7 +106,8 @@ func (k *Keeper) GetCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) 
 }
 
 // Roots returns what the API servers trust (see Authority.Accepted), by the webhook
-// configuration as it was last read. It fails with ErrNoRoots before the first look.
+// configuration as it was last read. It fails with ErrNoRoots before the first look, and
+// while the Keeper waits for an installation to create the configuration.
 func (k *Keeper) Roots() (*x509.CertPool, error) {
 	if roots := k.roots.Load(); roots != nil {
 		return roots, nil
@@ -157,7 +164,9 @@ func (k *Keeper) Sync(ctx context.Context) error {
 		}
 		step := Decide(v.authority, v.live, v.now, k.Policy)
 		switch {
-		case k.ReadOnly && (step == Begin || step == Publish), step == Rest && v.authority.awaitsConfiguration(v.live, v.now, k.Policy):
+		case k.ReadOnly && (step == Begin || step == Withdraw || step == Publish):
+			return ErrAwaiting
+		case step == Rest && !v.live.Found && (!k.ReadOnly || k.roots.Load() == nil): // A ready reader has no reason to hurry.
 			return ErrAwaiting
 		case k.ReadOnly, step == Rest:
 			return nil
@@ -172,7 +181,9 @@ func (k *Keeper) Sync(ctx context.Context) error {
 // serve swaps the leaf if that is due. Its validity counts from before the
 // Secret was read, so that no leaf of a replaced authority outlives its trust.
 func (k *Keeper) serve(v view) error {
-	k.roots.Store(poolOf(v.authority.Accepted(v.live, v.now, k.Policy)))
+	if v.live.Found || k.roots.Load() != nil || !v.now.Before(k.installingUntil) {
+		k.roots.Store(poolOf(v.authority.Accepted(v.live, v.now, k.Policy)))
+	}
 	if SignNow(k.held(), v.authority, v.live.Trusted(), v.now, k.Policy) {
 		leaf, err := SignLeaf(v.authority.Current, k.Names, v.since.Add(-k.Policy.Skew), v.since.Add(k.Policy.LeafLifetime))
 		if err != nil {

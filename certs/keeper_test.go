@@ -99,7 +99,7 @@ func TestAbsentConfigurationStaysAbsent(t *testing.T) {
 	k := keeperIn(t, w, clock)
 	sync1(t, k)
 	w.config = nil
-	sync1(t, k)
+	wantAwaiting(t, k)
 	if w.config != nil {
 		t.Error("the configuration was created: deleting it must stay the remedy")
 	}

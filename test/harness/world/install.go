@@ -15,7 +15,7 @@ import (
 // and the managers are processes of ours.
 func (w *World) install(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		w.installRules, w.applyNamespace, w.kustomize("apply", "rbac"), w.enterActors, w.applyFixtures, w.installWebhook, w.kustomize("apply", "policy"),
+		w.installRules, w.applyNamespace, w.kustomize("apply", "rbac"), w.enterActors, w.applyFixtures, w.InstallWebhook, w.kustomize("apply", "policy"),
 		w.kustomize("apply", "components"), w.kustomize("apply", "protection"),
 	} {
 		if err := step(ctx); err != nil {

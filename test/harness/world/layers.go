@@ -30,7 +30,7 @@ func (w *World) Enforce(ctx context.Context, layers ...cel.Layer) error {
 	}{
 		{cel.LayerCRD, w.installRules, w.stripRules},
 		{cel.LayerVAP, w.kustomize("apply", "policy"), w.kustomize("delete", "policy")},
-		{cel.LayerWebhook, w.installWebhook, w.removeWebhook},
+		{cel.LayerWebhook, w.InstallWebhook, w.removeWebhook},
 	}
 	for _, step := range steps {
 		change := step.off
@@ -50,10 +50,10 @@ func (w *World) Enforce(ctx context.Context, layers ...cel.Layer) error {
 	return w.answersBy(ctx, layers)
 }
 
-// installWebhook applies the configuration as it is shipped, or puts the one back
+// InstallWebhook applies the configuration as it is shipped, or puts the one back
 // that removeWebhook took away: with its certificate authority in it, which the
 // managers would set only at their next look.
-func (w *World) installWebhook(ctx context.Context) error {
+func (w *World) InstallWebhook(ctx context.Context) error {
 	if w.configuration == nil {
 		return w.kustomize("apply", "webhook")(ctx)
 	}

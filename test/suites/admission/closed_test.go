@@ -32,6 +32,7 @@ func TestFailClosed(t *testing.T) {
 	must(t, shared.StopManagers(t.Context()))
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
+		must(t, shared.InstallWebhook(ctx)) // Without the configuration, a manager needs a minute to become ready.
 		must(t, shared.StartManagers(ctx))
 		must(t, shared.Enforce(ctx, world.AllLayers...))
 	})
