@@ -115,6 +115,9 @@ func (k *Keeper) Roots() (*x509.CertPool, error) {
 	return nil, ErrNoRoots
 }
 
+// hasRoots reports whether the wait for an installation's webhook configuration is over.
+func (k *Keeper) hasRoots() bool { return k.roots.Load() != nil }
+
 // Run keeps the certificates until the context ends. It reads both objects at
 // every poll, so it needs no watch and no right to list Secrets; failures are
 // logged and repeated after 1 s, doubling to the poll interval at most.
@@ -166,7 +169,7 @@ func (k *Keeper) Sync(ctx context.Context) error {
 		switch {
 		case k.ReadOnly && (step == Begin || step == Withdraw || step == Publish):
 			return ErrAwaiting
-		case step == Rest && !v.live.Found && (!k.ReadOnly || k.roots.Load() == nil): // A ready reader has no reason to hurry.
+		case step == Rest && !v.live.Found && (!k.ReadOnly || !k.hasRoots()): // A ready reader has no reason to hurry.
 			return ErrAwaiting
 		case k.ReadOnly, step == Rest:
 			return nil
@@ -181,7 +184,7 @@ func (k *Keeper) Sync(ctx context.Context) error {
 // serve swaps the leaf if that is due. Its validity counts from before the
 // Secret was read, so that no leaf of a replaced authority outlives its trust.
 func (k *Keeper) serve(v view) error {
-	if v.live.Found || k.roots.Load() != nil || !v.now.Before(k.installingUntil) {
+	if v.live.Found || k.hasRoots() || !v.now.Before(k.installingUntil) {
 		k.roots.Store(poolOf(v.authority.Accepted(v.live, v.now, k.Policy)))
 	}
 	if SignNow(k.held(), v.authority, v.live.Trusted(), v.now, k.Policy) {

@@ -2,7 +2,6 @@ package certs
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"net"
 	"testing"
@@ -184,11 +183,7 @@ func TestReadOnlyKeeperWaitsForAnother(t *testing.T) {
 	}
 	sync1(t, keeperIn(t, w, clock))
 	sync1(t, reader)
-	roots, err := reader.Roots()
-	if err == nil {
-		_, err = reader.held().Verify(x509.VerifyOptions{Roots: roots, CurrentTime: clock.Now()})
-	}
-	if err != nil {
-		t.Error(err)
+	if !isTrusted(reader) {
+		t.Error("the reader's certificate is not trusted")
 	}
 }
