@@ -45,9 +45,8 @@ func connectToAny(ctx context.Context, urls []string, timeout time.Duration) err
 		if err != nil {
 			return err
 		}
-		connection, err := (&dial.Dialer{}).Dial(ctx, u.Host)
-		if err == nil {
-			return connection.Close()
+		if err = dial.Reach(ctx, u.Host); err == nil {
+			return nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", text, err))
 	}
