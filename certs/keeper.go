@@ -67,10 +67,10 @@ type Keeper struct {
 // last. The wait is limited, because people may have deleted it, and a tool may create it only once the pods are ready.
 const installationTime = time.Minute
 
-// What is returned before the first look at the API server.
+// What is returned before the first look at the API server, or while an installation is incomplete.
 var (
 	ErrNoLeaf  = errors.New("no serving certificate yet")
-	ErrNoRoots = errors.New("the webhook configuration has not been read yet")
+	ErrNoRoots = errors.New("the webhook configuration does not exist, or has not been read yet")
 )
 
 // ErrRaced ends a pass in which others were always faster; the next one goes on.
