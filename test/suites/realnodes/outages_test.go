@@ -5,6 +5,7 @@ package realnodes
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,17 +42,11 @@ func TestShortOutages(t *testing.T) {
 }
 
 func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal func()) {
-	// A webhook must be left to refuse anything.
-	var hit []*corev1.Pod
-	manager := pods(t, "quorate-system", map[string]string{"app.kubernetes.io/component": "webhook"})[0].Spec.NodeName
-	for i := range 3 {
-		if pod := member(t, e, (round+i)%3); pod.Spec.NodeName != manager && len(hit) < 2 {
-			hit = append(hit, pod)
-		}
-	}
+	hit := []*corev1.Pod{member(t, e, round%3), member(t, e, (round+1)%3)}
+	nodes := []string{hit[0].Spec.NodeName, hit[1].Spec.NodeName}
 	each := func(do func(node string) error) {
-		for _, pod := range hit {
-			must(t, do(pod.Spec.NodeName))
+		for _, node := range nodes {
+			must(t, do(node))
 		}
 	}
 	switch round % 3 {
@@ -61,6 +56,7 @@ func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal
 		kubectl(t, "delete", "pod", "--force", hit[0].Name, hit[1].Name)
 		return 0, func() { kubectl(t, "uncordon", "-l", "kubernetes.io/hostname") }
 	case 1:
+		keepAReplicaOutside(t, nodes)
 		each(func(node string) error { return shared.Kill(t.Context(), node) })
 		return time.Minute, func() { each(shared.PowerOn) }
 	}
@@ -72,6 +68,23 @@ func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal
 	}
 	partition("-I")
 	return 0, func() { partition("-D") }
+}
+
+// keepAReplicaOutside ensures that a webhook, a manager and a DNS server outlive the nodes, because nothing is refused without them.
+func keepAReplicaOutside(t *testing.T, nodes []string) {
+	t.Helper()
+	for _, replicas := range [][]corev1.Pod{
+		pods(t, "quorate-system", map[string]string{"app.kubernetes.io/component": "webhook"}),
+		pods(t, "quorate-system", map[string]string{"app.kubernetes.io/component": "manager"}),
+		pods(t, "kube-system", map[string]string{"k8s-app": "kube-dns"}),
+	} {
+		if !slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return !slices.Contains(nodes, p.Spec.NodeName) }) {
+			t.Logf("all replicas of %s are on %v", replicas[0].GenerateName, nodes)
+			moveAwayFrom(t, nodes)
+			kubectl(t, append([]string{"uncordon"}, nodes...)...)
+			return
+		}
+	}
 }
 
 func wantRefusal(t *testing.T, e realnode.Etcd) {
