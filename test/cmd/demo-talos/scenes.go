@@ -111,8 +111,13 @@ var removal = scene{
 		types{
 			Name: "show the events", As: script.Admin, Settles: true,
 			Command: "kubectl get events --field-selector involvedObject.kind=TalosMachine,involvedObject.name=cp-3 --sort-by=.metadata.creationTimestamp " + eventColumns,
-			Want: says("RemovalApproved", "Node cp-3 is drained", "NodeStillHasClusterCredentials", "cp-3 (Node cp-3) was removed from etcd. The machine still holds the cluster's credentials",
-				"Reset the node or power it off"),
+			Want: script.Want{
+				Rules: []string{"machine-delete-below-count", "machine-delete-wants-annotation"}, // The earlier refusals have Events too.
+				Says: []string{
+					"RequestRefused", "RemovalApproved", "Node cp-3 is drained", "NodeStillHasClusterCredentials",
+					"cp-3 (Node cp-3) was removed from etcd. The machine still holds the cluster's credentials", "Reset the node or power it off",
+				},
+			},
 		},
 		types{Name: "no pods remain on cp-3", As: script.Admin, Command: "kubectl get pods --field-selector spec.nodeName=cp-3", Want: says("No resources found")},
 		types{Name: "the application is fully available", As: script.Admin, Command: "kubectl rollout status deployment/web --timeout=60s", Want: says("successfully rolled out")},
