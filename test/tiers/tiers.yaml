@@ -220,6 +220,7 @@ packages:
       TestNewSeedsOfExternalClusters: 18
       TestNewSeedsOfTheCommand: 18
       TestSlowWatch: 2
+      TestSuccessorIsRefused: 4
       TestWritesDuringRestores: 3
     parallel: {TestLineageOfAResource: 6, TestLineageOfTheCommand: 6}
     sharded: {tests: [TestNewSeeds], shards: 3, minutes: 18}

@@ -106,7 +106,8 @@ func (h *history) runCopy() bool {
 	g.takeSnapshot()
 	g.write()
 	for _, t := range []*target{h.newest(), {moments: h.newest().moments}} {
-		if shown := h.readAndCompare(ownIsChosen, t); !shown.says(concurrentWarning) {
+		// readAndCompare has judged a refusal, which chooses no cluster and so has no warning about the choice.
+		if shown := h.readAndCompare(ownIsChosen, t); !shown.says(concurrentWarning) && !shown.says(predecessorRefusal) {
 			h.fail(copyIsReported, "backup get %s has no warning: %s", t.flags(), shown.stderr)
 		}
 	}

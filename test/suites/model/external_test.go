@@ -136,9 +136,14 @@ func (h *history) restoreRaw() bool {
 	if t == nil {
 		return false
 	}
+	h.restoreRawSnapshot(t)
+	return true
+}
+
+func (h *history) restoreRawSnapshot(t *target) {
 	file, shown := h.save(t, "--raw")
 	if file == "" {
-		return true
+		return
 	}
 	mayCompact := h.leaveTrace()
 	var flags []string
@@ -151,12 +156,12 @@ func (h *history) restoreRaw() bool {
 		h.refound(file, flags...)
 		h.tally.restores++
 		restored := h.timeline.current()
+		restored.isFromRawSnapshot = true
 		h.checkRestored(t, restored, shown)
 		if flags == nil && restored.first != want {
 			h.fail(exactKeys, "the raw snapshot has revision %d, want %d", restored.first, want)
 		}
 	})
-	return true
 }
 
 func (h *history) wipe() bool {

@@ -171,6 +171,26 @@ func TestCompany(t *testing.T) {
 	})
 }
 
+// TestSuccessorIsRefused plays two histories in which the latest state of an external cluster must be named.
+func TestSuccessorIsRefused(t *testing.T) {
+	mustBeRefused := func(h *history) {
+		h.must(require(h.readAndCompare(ownIsChosen, h.newest()).says(predecessorRefusal), "the latest state is not refused"))
+	}
+	t.Run("beside a restored copy", func(t *testing.T) {
+		h := startBrief(t, externalBackup, 1, &tally{})
+		h.takeSteps("write", "snapshot", "wipe", "restored copy")
+		mustBeRefused(h)
+	})
+	t.Run("from a raw snapshot with raised revisions", func(t *testing.T) {
+		h := startBrief(t, externalBackup, 1, &tally{})
+		h.takeSteps("write", "restore a saved file", "snapshot")
+		outdated := h.ledger.snapshots[0]
+		h.writeAndStore()
+		h.restoreRawSnapshot(&target{snapshot: outdated.Name, moments: []moment{outdated.moment()}})
+		mustBeRefused(h)
+	})
+}
+
 func TestNewSeeds(t *testing.T) { playNewSeeds(t, etcdBackup) }
 
 func TestNewSeedsOfExternalClusters(t *testing.T) { playNewSeeds(t, externalBackup) }

@@ -46,7 +46,8 @@ func (h *history) save(t *target, flags string) (file string, shown output) {
 // isRefusedAsSuccessor accepts that refusal only for a cluster that may lack the data of an earlier one.
 func (h *history) isRefusedAsSuccessor(shown output) bool {
 	e := h.timeline.current()
-	isRefused := (e.etcd > 0 && e.first < revisionBump || e.mayLackEarlierData()) && shown.says(predecessorRefusal)
+	isUnproven := e.etcd > 0 && e.first < revisionBump || e.isFromRawSnapshot
+	isRefused := (isUnproven || e.mayLackEarlierData()) && shown.says(predecessorRefusal)
 	if isRefused {
 		h.note("refused, because the cluster lacks its predecessor's data")
 	}

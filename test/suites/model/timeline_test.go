@@ -74,6 +74,8 @@ type epoch struct {
 	isEmptyOnPurpose bool
 	// isOutdated is set if the data comes from a rebuild that has missed newer data in the backup.
 	isOutdated bool
+	// isFromRawSnapshot is needed because such a snapshot keeps its revision, which an earlier restore may have raised.
+	isFromRawSnapshot bool
 }
 
 // mayLackEarlierData reports whether Quorate may refuse to choose this cluster's state without a snapshot's name.
