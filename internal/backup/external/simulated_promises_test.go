@@ -128,11 +128,14 @@ func (s *simulation) furthest() (found *run) {
 // checkLostData wants the data to be named that a cluster has lost by an empty start, however many more have followed.
 func (s *simulation) checkLostData(a answer) {
 	lost := s.furthest()
-	if lost == nil || !lost.isOver || len(s.sites) > 1 || timeline.WritesUpTo(lost.stored.revision) != lost.stored.revision {
+	if lost == nil || !lost.isOver || len(s.sites) > 1 {
 		return
 	}
 	hadBase, wasRecorded := s.recorded[lost.stored]
-	isReplaced := slices.ContainsFunc(s.truth.runs[lost.id+1:], func(later *run) bool { return later.head.revision >= lost.stored.revision })
+	isReplaced := slices.ContainsFunc(s.truth.runs[lost.id+1:], func(later *run) bool {
+		reached, stored := later.head.revision, lost.stored.revision
+		return reached >= stored || timeline.WritesUpTo(reached) >= timeline.WritesUpTo(stored)
+	})
 	if wasRecorded && !hadBase || isReplaced || lost.stored.revision == 1 {
 		return
 	}

@@ -11,9 +11,12 @@ import (
 )
 
 // describeWithLineage is describe for a writer that records its lineage, and has nothing to compare.
-func (w *world) describeWithLineage(minute, at int64) {
+func (w *world) describeWithLineage(minute, at int64, edits ...func(*snapshot.Meta)) {
 	x := w.index()
 	w.describe(minute, revision(at), func(m *snapshot.Meta) {
+		for _, edit := range edits {
+			edit(m)
+		}
 		writing := timeline.Writing{Began: m.Time, Recorded: x.End()}
 		for _, s := range x.snapshots {
 			writing.Earlier = append(writing.Earlier, s.Meta)
@@ -23,6 +26,13 @@ func (w *world) describeWithLineage(minute, at int64) {
 		must(w.t, err)
 	})
 }
+
+func (w *world) describeAs(source Source, minute, at int64, edits ...func(*snapshot.Meta)) {
+	w.source = source
+	w.describeWithLineage(minute, at, edits...)
+}
+
+func external(m *snapshot.Meta) { m.External = &snapshot.External{} }
 
 func (w *world) takeOut(minute int64) (putBack func()) {
 	name := snapshot.SnapshotName(at(minute))
@@ -110,6 +120,25 @@ func TestLatestStateWithLineages(t *testing.T) {
 			w.describeWithLineage(10, 2*bump+5000)
 			w.describeWithLineage(20, bump+6000)
 		}, "", "1000006000"},
+		"an external cluster goes back to the data from before its second restore": {false, func(w *world) {
+			w.describeAs(Source{"first", "c1"}, 10, bump+300, external)
+			w.describeAs(Source{"second", "c1"}, 20, 2*bump+5000, external)
+			w.describeAs(Source{"third", "c1"}, 30, bump+1400, external)
+		}, "", "[1000001400 2000005000]"},
+		"an Etcd adopts the volumes from before its second restore": {false, func(w *world) {
+			w.describeAs(Source{"first", "c1"}, 10, bump+300)
+			w.describeAs(Source{"first", "c2"}, 20, 2*bump+5000)
+			w.describeAs(Source{"second", "c1"}, 30, bump+400)
+		}, "", "[1000000400 2000005000]"},
+		"an Etcd adopts the volumes from before its first restore": {false, func(w *world) {
+			w.describeAs(Source{"first", "c1"}, 10, 300)
+			w.describeAs(Source{"first", "c2"}, 20, bump+5000)
+			w.describeAs(Source{"second", "c1"}, 30, 400)
+		}, "", "[400 1000005000]"},
+		"a new Etcd is restored with a lower revision than its predecessor's": {false, func(w *world) {
+			w.describeAs(Source{"first", "c1"}, 10, 2*bump+5000)
+			w.describeAs(Source{"second", "c2"}, 20, bump+400)
+		}, "", "1000000400"},
 		"an Etcd adopts outdated volumes": {false, func(w *world) {
 			w.begin(10)
 			w.record(11)

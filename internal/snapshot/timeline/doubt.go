@@ -164,9 +164,9 @@ func (s *Set) lacks(chosen State, t *Timeline) bool {
 		return true
 	case last.Base.DataDisputed, s.byName[last.Base.Name].position > at.position, s.outranks(own, chosen.Revision, t):
 		return false
-	// A restore raises a cluster's revision, so a Talos cluster in a lower range was not restored from this timeline. It has gone
-	// back to older data, or runs beside the other cluster, whose backup has pruned its earlier snapshots.
-	case own.isShownNew() && own.Source == t.Source && own.epoch < t.epoch:
+	// A restore raises a cluster's revision, so a Talos or external cluster in a lower range was not restored from this timeline. It
+	// has gone back to older data, or runs beside the other cluster, whose backup has pruned its earlier snapshots.
+	case own.isShownNew() && (own.Source == t.Source || own.isExternal && t.isExternal) && own.epoch < t.epoch:
 		return LacksEarlierData(last.Revision, WritesUpTo(chosen.Revision))
 	case own.isShownNew() && (t.start == nil || t.start.Sequence != own.start.Sequence),
 		own.UID != t.UID && (own.Cluster != t.Cluster || t.isExternal):
