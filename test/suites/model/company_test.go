@@ -106,8 +106,14 @@ func (h *history) runCopy() bool {
 	g.takeSnapshot()
 	g.write()
 	for _, t := range []*target{h.newest(), {moments: h.newest().moments}} {
-		// readAndCompare has judged a refusal, which chooses no cluster and so has no warning about the choice.
-		if shown := h.readAndCompare(ownIsChosen, t); !shown.says(concurrentWarning) && !shown.says(predecessorRefusal) {
+		switch shown := h.readAndCompare(ownIsChosen, t); {
+		case shown.says(predecessorRefusal):
+			if slices.ContainsFunc(g.snapshots, shown.says) {
+				h.fail(ownIsChosen, "backup get %s offers the copy: %s", t.flags(), shown.stderr)
+			}
+		case h.isEmptySuccessor():
+			h.fail(noEmptySuccessor, "backup get %s is not refused: %s", t.flags(), shown.stderr)
+		case !shown.says(concurrentWarning):
 			h.fail(copyIsReported, "backup get %s has no warning: %s", t.flags(), shown.stderr)
 		}
 	}

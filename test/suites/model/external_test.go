@@ -136,11 +136,11 @@ func (h *history) restoreRaw() bool {
 	if t == nil {
 		return false
 	}
-	h.restoreRawSnapshot(t)
+	h.restoreRawSnapshot(t, true)
 	return true
 }
 
-func (h *history) restoreRawSnapshot(t *target) {
+func (h *history) restoreRawSnapshot(t *target, mayBump bool) {
 	file, shown := h.save(t, "--raw")
 	if file == "" {
 		return
@@ -148,7 +148,7 @@ func (h *history) restoreRawSnapshot(t *target) {
 	mayCompact := h.leaveTrace()
 	var flags []string
 	want := t.moments[0].revision
-	if mayCompact && want > 1 && h.oneIn(2) {
+	if mayBump && mayCompact && want > 1 && h.oneIn(2) {
 		flags = []string{"--bump-revision=2000", "--mark-compacted"}
 	}
 	h.note("restore that file in place, with the flags %v", flags)

@@ -173,21 +173,23 @@ func TestCompany(t *testing.T) {
 
 // TestSuccessorIsRefused plays two histories in which the latest state of an external cluster must be named.
 func TestSuccessorIsRefused(t *testing.T) {
-	mustBeRefused := func(h *history) {
-		h.must(require(h.readAndCompare(ownIsChosen, h.newest()).says(predecessorRefusal), "the latest state is not refused"))
-	}
 	t.Run("beside a restored copy", func(t *testing.T) {
-		h := startBrief(t, externalBackup, 1, &tally{})
-		h.takeSteps("write", "snapshot", "wipe", "restored copy")
-		mustBeRefused(h)
+		playActions(t, externalBackup, 1, "write", "snapshot", "wipe", "restored copy")
 	})
-	t.Run("from a raw snapshot with raised revisions", func(t *testing.T) {
+	t.Run("from before the second restore", func(t *testing.T) {
 		h := startBrief(t, externalBackup, 1, &tally{})
+		h.settings.retention = 48
+		h.applyBackup()
 		h.takeSteps("write", "restore a saved file", "snapshot")
 		outdated := h.ledger.snapshots[0]
+		h.takeSteps("restore a saved file")
 		h.writeAndStore()
-		h.restoreRawSnapshot(&target{snapshot: outdated.Name, moments: []moment{outdated.moment()}})
-		mustBeRefused(h)
+		lost := h.timeline.current()
+		h.restoreRawSnapshot(&target{snapshot: outdated.Name, moments: []moment{outdated.moment()}}, false)
+		shown := h.readAndCompare(ownIsChosen, h.newest())
+		if !shown.says(predecessorRefusal) || !shown.says(fmt.Sprint("--revision ", lost.revision())) {
+			t.Errorf("want a refusal that offers revision %d, got: %s", lost.revision(), shown.stderr)
+		}
 	})
 }
 
