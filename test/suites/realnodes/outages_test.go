@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
@@ -73,13 +74,16 @@ func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal
 // keepAReplicaOutside ensures that a webhook, a manager and a DNS server outlive the nodes, because nothing is refused without them.
 func keepAReplicaOutside(t *testing.T, nodes []string) {
 	t.Helper()
+	survives := func(p corev1.Pod) bool {
+		return conditions.IsPodReady(&p) && p.DeletionTimestamp == nil && !slices.Contains(nodes, p.Spec.NodeName)
+	}
 	for _, replicas := range [][]corev1.Pod{
 		pods(t, "quorate-system", map[string]string{"app.kubernetes.io/component": "webhook"}),
 		pods(t, "quorate-system", map[string]string{"app.kubernetes.io/component": "manager"}),
 		pods(t, "kube-system", map[string]string{"k8s-app": "kube-dns"}),
 	} {
-		if !slices.ContainsFunc(replicas, func(p corev1.Pod) bool { return !slices.Contains(nodes, p.Spec.NodeName) }) {
-			t.Logf("all replicas of %s are on %v", replicas[0].GenerateName, nodes)
+		if !slices.ContainsFunc(replicas, survives) {
+			t.Logf("all ready replicas of %s are on %v", replicas[0].GenerateName, nodes)
 			moveAwayFrom(t, nodes)
 			kubectl(t, append([]string{"uncordon"}, nodes...)...)
 			return
