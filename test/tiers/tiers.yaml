@@ -187,7 +187,7 @@ packages:
       TestActionsAgainstObstacles: 9
       TestCrashMatrix: 8
       TestCrashMatrixOfPeerTLS: 6
-      TestCrashMatrixOfRecoveries: 12
+      TestCrashMatrixOfRecoveries: 6
       TestCrashMatrixOfRepairs: 6
       TestShortOutages: 5
       TestStatusNamesTheCause: 5
