@@ -131,6 +131,10 @@ func (s *simulation) checkLostData(a answer) {
 	if lost == nil || !lost.isOver || len(s.sites) > 1 {
 		return
 	}
+	// A Talos cluster that records again on its disks from before a restore looks like an original that outlasts its restored copy.
+	if s.kind == talos && timeline.WritesUpTo(lost.stored.revision) != lost.stored.revision {
+		return
+	}
 	hadBase, wasRecorded := s.recorded[lost.stored]
 	isReplaced := slices.ContainsFunc(s.truth.runs[lost.id+1:], func(later *run) bool {
 		reached, stored := later.head.revision, lost.stored.revision
@@ -142,12 +146,12 @@ func (s *simulation) checkLostData(a answer) {
 	if !a.has(func(got *state) bool { return got.contains(lost.stored) }) {
 		s.t.Fatalf("the cluster has lost %s, but: %v", lost.stored, a)
 	}
-	if len(a.named) == 0 {
+	if a.doubt == nil {
 		return
 	}
 	// A timeline without a snapshot has no flags, and so is not among the named states.
 	withFlags := slices.DeleteFunc(slices.Clone(a.doubt.Candidates), func(c timeline.Candidate) bool { return c.Base.Name == "" })
-	for i, named := range a.named {
+	for i, named := range a.named[len(a.named)-len(withFlags):] { // A warning about rivals comes first.
 		if c := withFlags[i]; c.KeysAt != c.Revision || c.Keys != named.keys {
 			s.t.Fatalf("%s has %d keys, but: %v", named, named.keys, a)
 		}
