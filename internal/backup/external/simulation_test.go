@@ -32,6 +32,7 @@ var rareHistories = []int{
 	691,  // An original without a snapshot outlasts its copy.
 	5738, // The snapshot that a timeline continues is pruned.
 	7799, // The cluster is replaced after a snapshot that the recorder has not reached.
+	229,  // An external cluster returns to the disk from before its last restore.
 }
 
 // rareOutages are such seeds in which the recorders are cut off, as they are in every tenth history.
