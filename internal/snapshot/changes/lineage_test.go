@@ -125,6 +125,15 @@ func TestLatestStateWithLineages(t *testing.T) {
 			w.describeAs(Source{"second", "c1"}, 20, 2*bump+5000, external)
 			w.describeAs(Source{"third", "c1"}, 30, bump+1400, external)
 		}, "", "[1000001400 2000005000]"},
+		"such an external cluster has had many more writes": {false, func(w *world) {
+			w.describeAs(Source{"second", "c1"}, 20, 2*bump+5000, external)
+			w.describeAs(Source{"third", "c1"}, 30, bump+6000, external)
+		}, "", "1000006000"},
+		"such an external cluster is restored again": {false, func(w *world) {
+			w.describeAs(Source{"second", "c1"}, 20, 2*bump+5000, external)
+			w.describeAs(Source{"third", "c1"}, 30, bump+1400, external)
+			w.describeAs(Source{"fourth", "c1"}, 40, 3*bump+300, external)
+		}, "", "3000000300"},
 		"an Etcd adopts the volumes from before its second restore": {false, func(w *world) {
 			w.describeAs(Source{"first", "c1"}, 10, bump+300)
 			w.describeAs(Source{"first", "c2"}, 20, 2*bump+5000)
