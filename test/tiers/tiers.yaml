@@ -184,7 +184,7 @@ packages:
       TestShortOutages: 10
       TestStatusNamesTheCause: 8
     parallel:
-      TestActionsAgainstObstacles: 9
+      TestActionsAgainstObstacles: 5
       TestCrashMatrix: 8
       TestCrashMatrixOfPeerTLS: 6
       TestCrashMatrixOfRecoveries: 6
