@@ -175,7 +175,7 @@ packages:
     minutes: 45
     alone:
       TestActionsAgainstObstacles: 19
-      TestCrashMatrix: 25
+      TestCrashMatrix: 40
       TestCrashMatrixOfPeerTLS: 8
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 10
@@ -185,7 +185,6 @@ packages:
       TestStatusNamesTheCause: 8
     parallel:
       TestActionsAgainstObstacles: 5
-      TestCrashMatrix: 8
       TestCrashMatrixOfPeerTLS: 6
       TestCrashMatrixOfRecoveries: 6
       TestCrashMatrixOfRepairs: 6

@@ -106,12 +106,14 @@ func (p *plant) lead(ordinal int) {
 	p.t.Helper()
 	v := p.view()
 	i := slices.IndexFunc(v.Members, func(m guard.Member) bool { return m.Name == p.pod(ordinal) })
-	from := p.leader()
-	if from.ID == v.Members[i].ID {
-		return
-	}
-	_, err := p.client(v.ClientURLs[from.ID]...).MoveLeader(p.t.Context(), v.Members[i].ID)
-	must(p.t, err)
+	p.answered(func(ctx context.Context) error { // A busy machine can cause an election before the call.
+		from := p.leader()
+		if from.ID == v.Members[i].ID {
+			return nil
+		}
+		_, err := p.client(v.ClientURLs[from.ID]...).MoveLeader(ctx, v.Members[i].ID)
+		return err
+	})
 }
 
 // keys is how many each put writes.
