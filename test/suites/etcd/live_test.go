@@ -3,10 +3,12 @@ package etcd
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
@@ -106,12 +108,15 @@ func (p *plant) lead(ordinal int) {
 	p.t.Helper()
 	v := p.view()
 	i := slices.IndexFunc(v.Members, func(m guard.Member) bool { return m.Name == p.pod(ordinal) })
-	p.answered(func(ctx context.Context) error { // A busy machine can cause an election before the call.
+	p.answered(func(ctx context.Context) error { // A busy machine can cause an election before the call, or make the transfer time out.
 		from := p.leader()
 		if from.ID == v.Members[i].ID {
 			return nil
 		}
 		_, err := p.client(v.ClientURLs[from.ID]...).MoveLeader(ctx, v.Members[i].ID)
+		if !errors.Is(err, rpctypes.ErrNotLeader) && ctx.Err() == nil {
+			must(p.t, err)
+		}
 		return err
 	})
 }
