@@ -125,7 +125,8 @@ func (s *simulation) furthest() (found *run) {
 	return found
 }
 
-// checkLostData wants the data to be named that a cluster has lost by an empty start, however many more have followed.
+// checkLostData wants the data to be named that a cluster has lost by an empty start, or by a return to data from before a restore,
+// however many more such starts have followed.
 func (s *simulation) checkLostData(a answer) {
 	lost := s.furthest()
 	if lost == nil || !lost.isOver || len(s.sites) > 1 {

@@ -202,7 +202,7 @@ func (h *history) putBack() bool {
 		isKept := func(listed snapshot) bool { return listed.Name == s.Name && listed.KeptUntil.Sub(began) >= week }
 		return require(slices.ContainsFunc(h.list().Snapshots, isKept), "%s is not listed with a keptUntil in a week", s.Name)
 	})
-	h.readAndCompare(putBackStays, &target{snapshot: s.Name, moments: []moment{s.moment()}})
+	h.readAndCompare(putBackStays, s.target())
 	return true
 }
 

@@ -69,6 +69,10 @@ func (s snapshot) moment() moment {
 	return moment{s.epoch, s.Revision, period{s.Time, s.Time.Add(arrival)}}
 }
 
+func (s snapshot) target() *target {
+	return &target{snapshot: s.Name, moments: []moment{s.moment()}}
+}
+
 // ledger has everything that was ever listed as restorable.
 type ledger struct {
 	spans []span

@@ -185,7 +185,7 @@ func TestSuccessorIsRefused(t *testing.T) {
 		h.takeSteps("restore a saved file")
 		h.writeAndStore()
 		lost := h.timeline.current()
-		h.restoreRawSnapshot(&target{snapshot: outdated.Name, moments: []moment{outdated.moment()}}, false)
+		h.restoreRawSnapshot(outdated.target(), false)
 		shown := h.readAndCompare(ownIsChosen, h.newest())
 		if !shown.says(predecessorRefusal) || !shown.says(fmt.Sprint("--revision ", lost.revision())) {
 			t.Errorf("want a refusal that offers revision %d, got: %s", lost.revision(), shown.stderr)

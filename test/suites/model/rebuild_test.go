@@ -75,7 +75,7 @@ func (h *history) rebuildFromSnapshot() bool {
 	s := h.ledger.newestOrdinary()
 	h.write()
 	h.awaitRecording()
-	h.rebuildFrom(exactKeys, h.prefix, &target{snapshot: s.Name, moments: []moment{s.moment()}})
+	h.rebuildFrom(exactKeys, h.prefix, s.target())
 	h.check(omissionIsNamed, settling, func() error {
 		want := fmt.Sprintf("after revision %d, although the store has data up to revision %d ", s.Revision, old.revision())
 		return require(h.eventMessages(etcdName).says(want), "no event says %q", want)

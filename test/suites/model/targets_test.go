@@ -143,7 +143,7 @@ func (h *history) listedSnapshot() *target {
 		return nil
 	}
 	s := pick(h, retained...)
-	return &target{snapshot: s.Name, moments: []moment{s.moment()}}
+	return s.target()
 }
 
 // latest may be any state from the newest listed one on, because the store can be ahead of the list.
