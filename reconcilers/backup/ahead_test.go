@@ -48,11 +48,11 @@ func TestTakenIsSaidToTheNextProcess(t *testing.T) {
 	w := full(t)
 	w.stored = func(name string) {
 		if name == metaOf("etcd-20300102T140100Z.snapshot.age") {
-			w.broken["list"] = errKilled
+			w.broken.Store("list", errKilled)
 		}
 	}
 	_, _ = w.try()
-	clear(w.broken)
+	w.broken.Clear()
 	w.stored = nil
 	w.restart()
 	w.to(14, 2)

@@ -172,7 +172,8 @@ func TestControlPlanesThatFail(t *testing.T) {
 		reason string
 		want   string
 	}{
-		{"the first refuses", func(w *world) { w.broken["stream cp-1"] = refused }, []string{"cp-2"}, v1alpha1.ReasonSnapshotProved, ""},
+		{"the first refuses", func(w *world) { w.broken.Store("stream cp-1", refused) },
+			[]string{"cp-2"}, v1alpha1.ReasonSnapshotProved, ""},
 		{"the first breaks off", func(w *world) {
 			w.stream = func(m string, r io.Reader) io.Reader {
 				if m == "cp-1" {
@@ -191,15 +192,18 @@ func TestControlPlanesThatFail(t *testing.T) {
 		}, []string{"cp-1", "cp-2"}, v1alpha1.ReasonSnapshotProved, ""},
 		{"all refuse", func(w *world) {
 			for n := range 3 {
-				w.broken[fmt.Sprintf("stream cp-%d", n+1)] = refused
+				w.broken.Store(fmt.Sprintf("stream cp-%d", n+1), refused)
 			}
 		}, nil, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: TalosMachine cp-1: connection refused; TalosMachine cp-2: connection refused; TalosMachine cp-3: connection refused."},
-		{"it cannot be opened", func(w *world) { w.broken["inspect"] = fmt.Errorf("%w: bolt panicked", snapshot.ErrDamaged) }, []string{"cp-1", "cp-2", "cp-3"}, v1alpha1.ReasonSnapshotDamaged,
+		{"it cannot be opened", func(w *world) { w.broken.Store("inspect", fmt.Errorf("%w: bolt panicked", snapshot.ErrDamaged)) },
+			[]string{"cp-1", "cp-2", "cp-3"}, v1alpha1.ReasonSnapshotDamaged,
 			"A snapshot failed verification and is not listed: TalosMachine cp-1: verify " + noon + ": the snapshot is damaged: bolt panicked; TalosMachine cp-2: verify " + noon +
 				": the snapshot is damaged: bolt panicked; TalosMachine cp-3: verify " + noon + ": the snapshot is damaged: bolt panicked. Quorate will take another snapshot."},
-		{"it could not be looked at", func(w *world) { w.broken["inspect"] = fmt.Errorf("%w: no room", snapshot.ErrWorker) }, []string{"cp-1"}, v1alpha1.ReasonSnapshotFailed,
+		{"it could not be looked at", func(w *world) { w.broken.Store("inspect", fmt.Errorf("%w: no room", snapshot.ErrWorker)) },
+			[]string{"cp-1"}, v1alpha1.ReasonSnapshotFailed,
 			"Failed to take a snapshot: TalosMachine cp-1: verify " + noon + ": the snapshot could not be inspected: no room."},
-		{"the store is away", func(w *world) { w.broken["put"] = fmt.Errorf("%w: timeout", store.ErrUnreachable) }, []string{"cp-1"}, v1alpha1.ReasonStoreUnreachable,
+		{"the store is away", func(w *world) { w.broken.Store("put", fmt.Errorf("%w: timeout", store.ErrUnreachable)) },
+			[]string{"cp-1"}, v1alpha1.ReasonStoreUnreachable,
 			"Cannot reach bucket backups at https://s3.example.com: TalosMachine cp-1: unreachable: timeout. Quorate retries automatically."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -222,7 +226,7 @@ func TestControlPlanesThatFail(t *testing.T) {
 			w.reconcile()
 			w.is("Reconciling", metav1.ConditionTrue, v1alpha1.ReasonInProgress, "The next attempt is at 2030-01-02T12:01:00Z.")
 			w.is("Ready", metav1.ConditionFalse, c.reason, c.want)
-			clear(w.broken)
+			w.broken.Clear()
 			w.to(12, 1)
 			w.reconcile()
 			w.lists("etcd-20300102T120100Z.snapshot.age")

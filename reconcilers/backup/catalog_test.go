@@ -82,7 +82,7 @@ func TestUndo(t *testing.T) {
 	if got := w.backup().Status.Snapshots; got[1].UndoOf != "rewind" || got[0].UndoOf != "" || got[1].Verified == nil {
 		t.Errorf("listed: %+v", got)
 	}
-	w.broken["settings"] = fmt.Errorf("%w: no Secret", store.ErrSettings)
+	w.broken.Store("settings", fmt.Errorf("%w: no Secret", store.ErrSettings))
 	if _, err := w.r.Undo(t.Context(), w.backup(), "rewind"); err == nil || err.Error() != "Cannot use bucket backups at https://s3.example.com: invalid object store settings: no Secret. Quorate retries automatically." {
 		t.Errorf("without a store: %v", err)
 	}
@@ -106,12 +106,13 @@ func TestFullCatalogStopsNoBackupAndIsPruned(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(w.dir, m.Name), []byte("x"), 0o600))
 		must(t, os.WriteFile(filepath.Join(w.dir, metaOf(m.Name)), data, 0o600))
 	}
-	w.r.Log, w.broken["delete"] = logr.Discard(), store.ErrDenied
+	w.r.Log = logr.Discard()
+	w.broken.Store("delete", store.ErrDenied)
 	w.after(30 * time.Minute)
 	if listed := w.listed(); len(listed) == 0 || listed[0] != noon || len(w.files()) != 2*601 {
 		t.Fatalf("%d snapshots are listed, and %d objects are stored", len(listed), len(w.files()))
 	}
-	clear(w.broken)
+	w.broken.Clear()
 	w.after(time.Minute)
 	if len(w.listed()) == 1 {
 		t.Fatal("the catalog was not full")

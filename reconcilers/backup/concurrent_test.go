@@ -92,7 +92,8 @@ func TestOwnLaterDataIsNotConcurrent(t *testing.T) {
 	for name, setBack := range map[string]func(*world, v1alpha1.TalosEtcdBackupStatus){
 		"the status is reverted, and no member responds": func(w *world, old v1alpha1.TalosEtcdBackupStatus) {
 			b := w.backup()
-			b.Status, w.broken["inspect"] = old, snapshot.ErrWorker
+			b.Status = old
+			w.broken.Store("inspect", snapshot.ErrWorker)
 			must(w.t, w.api.Status().Update(w.t.Context(), b))
 			w.restart()
 		},
@@ -118,7 +119,7 @@ func TestDataBeforeARestoreWithoutASafetySnapshotStaysForAWeek(t *testing.T) {
 	w := newWorld(t)
 	w.after(30 * time.Minute)
 	w.after(time.Hour)
-	w.broken["inspect"] = snapshot.ErrWorker
+	w.broken.Store("inspect", snapshot.ErrWorker)
 	for range 8 {
 		w.after(time.Hour)
 	}
@@ -129,7 +130,7 @@ func TestDataBeforeARestoreWithoutASafetySnapshotStaysForAWeek(t *testing.T) {
 	w.after(time.Minute)
 	w.after(time.Second)
 	w.lists(one, noon)
-	clear(w.broken)
+	w.broken.Clear()
 	w.after(time.Minute) // The earlier failures do not delay the snapshot.
 	w.lists(snapshot.SnapshotName(w.clock.Now()), one, noon)
 	for days := 1; days <= 7; days++ {

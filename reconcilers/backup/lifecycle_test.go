@@ -41,7 +41,8 @@ func TestRefusedDeletionsDoNotPreventTheVerification(t *testing.T) {
 		t.Skip("slow")
 	}
 	whileRecording(t, func(w *watchedWorld) {
-		w.broken["delete"], w.broken["remove"] = store.ErrDenied, store.ErrDenied
+		w.broken.Store("delete", store.ErrDenied)
+		w.broken.Store("remove", store.ErrDenied)
 		w.hours(3)
 		b := w.backup()
 		b.Status.Continuous.Verified = nil
@@ -111,8 +112,8 @@ func TestLastSnapshotIsReportedBeforeItExpires(t *testing.T) {
 			must(w.t, w.api.Update(w.t.Context(), w.etcd))
 		},
 		"deleted":           func(w *safetyWorld) { w.remove(w.etcd) },
-		"snapshots fail":    func(w *safetyWorld) { w.broken["put"] = store.ErrDenied },
-		"store unreachable": func(w *safetyWorld) { w.broken["list"] = store.ErrUnreachable },
+		"snapshots fail":    func(w *safetyWorld) { w.broken.Store("put", store.ErrDenied) },
+		"store unreachable": func(w *safetyWorld) { w.broken.Store("list", store.ErrUnreachable) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			beforeRestore(t, nil, func(w *safetyWorld) {
@@ -124,8 +125,8 @@ func TestLastSnapshotIsReportedBeforeItExpires(t *testing.T) {
 				w.write(day)
 				w.run()
 				w.warns(v1alpha1.ConditionSnapshotsExpiring, w.get().Status.Snapshots[0].Name)
-				delete(w.broken, "list")
-				w.broken["put"] = store.ErrDenied
+				w.broken.Delete("list")
+				w.broken.Store("put", store.ErrDenied)
 				w.unstore(w.get().Status.Snapshots[0].Name)
 				w.write(8 * day)
 				w.run()
@@ -139,7 +140,8 @@ func TestPartsThatStayAreMergedOnce(t *testing.T) {
 	for days, warning := range map[int32]string{0: "spec.lifecycleExpirationDays", 30: ""} {
 		beforeRestore(t, nil, func(w *safetyWorld) {
 			w.expireAfter(days)
-			w.broken["delete"], w.broken["remove"] = store.ErrDenied, store.ErrDenied
+			w.broken.Store("delete", store.ErrDenied)
+			w.broken.Store("remove", store.ErrDenied)
 			w.saveBothParts()
 			w.end()
 			w.lists("103* 100")

@@ -35,7 +35,7 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 			}
 		}
 		w.saveBothParts()
-		w.broken["rebuild"] = snapshot.ErrWorker
+		w.broken.Store("rebuild", snapshot.ErrWorker)
 		w.end()
 		wantGauge(1)
 		if is := failure(); is == nil || !strings.Contains(is.Message, "The parts are kept") || !w.warned(v1alpha1.ConditionMergeFailed) {
@@ -45,7 +45,7 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 		w.saveBothParts() // A second restore.
 		w.end()
 		w.lists("106** 103** 100")
-		delete(w.broken, "rebuild")
+		w.broken.Delete("rebuild")
 		w.write(time.Minute)
 		if w.run(); failure() != nil {
 			t.Errorf("%+v", failure())

@@ -102,9 +102,9 @@ func TestNewStoreThatFailsAtFirstHasLostNothing(t *testing.T) {
 	for _, name := range w.files() {
 		w.unstore(name)
 	}
-	w.broken["list"] = store.ErrDenied
+	w.broken.Store("list", store.ErrDenied)
 	w.reconcile()
-	delete(w.broken, "list")
+	w.broken.Delete("list")
 	w.to(12, 1)
 	w.reconcile()
 	if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsVanished); c != nil {
@@ -199,7 +199,7 @@ func TestSnapshotWaitsForAnEtcdThatWakesUp(t *testing.T) {
 		w.write(24 * time.Hour)
 		w.etcd.Status = running
 		must(w.t, w.api.Update(w.t.Context(), w.etcd))
-		w.broken["standing "] = errors.New("no such host")
+		w.broken.Store("standing ", errors.New("no such host"))
 		for _, want := range []bool{false, true} {
 			w.run()
 			if got := w.warned(v1alpha1.EventBackupFailed); got != want {

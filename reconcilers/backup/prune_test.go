@@ -64,7 +64,7 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := full(t)
-			w.broken["delete"] = c.err
+			w.broken.Store("delete", c.err)
 			if again := w.reconcile().RequeueAfter; again != time.Minute {
 				t.Errorf("again after %v", again)
 			}
@@ -89,7 +89,7 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 			if got := w.listed(); len(got) != 5 || got[0] != "etcd-20300102T150000Z.snapshot.age" {
 				t.Errorf("by the schedule: %q", got)
 			}
-			clear(w.broken)
+			w.broken.Clear()
 			w.to(15, 30)
 			w.reconcile()
 			w.lists("etcd-20300102T150000Z.snapshot.age")
@@ -101,7 +101,7 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 // A credential that may not list uploads has its snapshots taken and removed all the same.
 func TestWhatCannotBeSwept(t *testing.T) {
 	w := full(t)
-	w.broken["sweep"] = fmt.Errorf("sweep: %w: AccessDenied", store.ErrDenied)
+	w.broken.Store("sweep", fmt.Errorf("sweep: %w: AccessDenied", store.ErrDenied))
 	w.reconcile()
 	w.lists("etcd-20300102T140100Z.snapshot.age")
 	if got := w.backup().Status.ObservedBackupRequest; got != "now" {
@@ -118,18 +118,18 @@ func TestTakenIsSaidAtOnce(t *testing.T) {
 			w := full(t)
 			w.stored = func(name string) {
 				if name == metaOf("etcd-20300102T140100Z.snapshot.age") {
-					w.broken[what] = errors.New("broken")
+					w.broken.Store(what, errors.New("broken"))
 				}
 			}
 			_, _ = w.try()
-			if w.broken[what] == nil {
+			if w.errorOf(what) == nil {
 				t.Fatal("no snapshot was taken")
 			}
 			for n := range 10 {
 				w.clock.SetTime(w.clock.Now().Add(time.Duration(n+1) * time.Second))
 				_, _ = w.try()
 			}
-			clear(w.broken)
+			w.broken.Clear()
 			w.stored = nil
 			w.reconcile()
 			w.lists("etcd-20300102T140100Z.snapshot.age")

@@ -275,7 +275,7 @@ func TestDamageIsReportedDespiteAFailedStatusWrite(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
 		w.write(2 * time.Minute)
 		w.unstore(slices.Max(w.named("changes-")))
-		w.broken["patch status"] = errors.New("the API server is down")
+		w.broken.Store("patch status", errors.New("the API server is down"))
 		if _, err := w.try(); err == nil {
 			t.Error("the status was written")
 		}

@@ -23,7 +23,8 @@ func TestFailedVerificationRemovesTheRangeWithoutADeletion(t *testing.T) {
 
 func failVerification(t *testing.T, deletion error) {
 	whileRecording(t, func(w *watchedWorld) {
-		w.replayed, w.broken["delete"] = "different", deletion
+		w.replayed = "different"
+		w.broken.Store("delete", deletion)
 		w.hours(1)
 		w.has("102-102 100-100 01:00 00:00 Recording SnapshotProved")
 		if w.backup().Status.Continuous.Verified != nil || len(w.named("suspect-")) != 1 || !w.warned(v1alpha1.EventChangesDamaged) {

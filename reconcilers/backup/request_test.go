@@ -68,13 +68,13 @@ func TestNewSnapshotIsNeverListedAsUnsigned(t *testing.T) {
 
 func TestRequestIsTriedAtOnceAfterAFailure(t *testing.T) {
 	w := newWorld(t)
-	w.broken["put"] = store.ErrDenied
+	w.broken.Store("put", store.ErrDenied)
 	w.requestSnapshot("unanswered")
 	for hour := 12; hour < 20; hour++ {
 		w.to(hour, 0)
 		w.reconcile()
 	}
-	clear(w.broken)
+	w.broken.Clear()
 	w.to(19, 1)
 	w.reconcile()
 	w.lists()
@@ -86,7 +86,7 @@ func TestRequestIsTriedAtOnceAfterAFailure(t *testing.T) {
 func TestFloodOfFailingRequestsIsLimited(t *testing.T) {
 	const requestBurst = 3
 	w := newWorld(t)
-	w.broken["put"] = store.ErrDenied
+	w.broken.Store("put", store.ErrDenied)
 	for n := range 120 {
 		w.clock.SetTime(start.Add(time.Duration(n) * 5 * time.Second))
 		w.requestSnapshot(fmt.Sprint(n))

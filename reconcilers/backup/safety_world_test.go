@@ -95,7 +95,7 @@ func (w *safetyWorld) AuthStatus(context.Context) (bool, uint64, error) {
 func (w *safetyWorld) Rebuild(ctx context.Context, path, _ string, revision int64) (snapshot.Inspection, error) {
 	found, err := w.Inspect(ctx, path)
 	found.Revision = revision
-	return found, errors.Join(err, w.broken["rebuild"])
+	return found, errors.Join(err, w.errorOf("rebuild"))
 }
 
 func (w *safetyWorld) run() {

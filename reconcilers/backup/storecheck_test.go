@@ -56,21 +56,22 @@ func TestConditionalWritesAreProbedOnce(t *testing.T) {
 		}
 		wantRestoreReady(t, w.backup(), want)
 	}
-	w.broken["check"] = store.ErrUnreachable
+	w.broken.Store("check", store.ErrUnreachable)
 	after(0, 1, "Unknown ObjectStoreUnreachable")
-	w.broken["check"] = store.ErrImmutable
+	w.broken.Store("check", store.ErrImmutable)
 	after(time.Second, 0, "Unknown ObjectStoreUnreachable")
 	after(time.Minute, 1, "False ObjectStoreImmutable")
 	w.restart()
 	after(day, 0, "False ObjectStoreImmutable")
 
-	clear(w.broken)
+	w.broken.Clear()
 	w.requestSnapshot("the policy is fixed")
 	after(time.Second, 1, "True ObjectStoreChecked")
 	w.requestSnapshot("another")
 	after(day, 0, "True ObjectStoreChecked")
 
-	credentials, w.broken["check"] = "second", store.ErrUnconditional
+	credentials = "second"
+	w.broken.Store("check", store.ErrUnconditional)
 	after(time.Second, 1, "False NoConditionalWrites")
 }
 
@@ -92,10 +93,10 @@ func TestSignedLinksAreCheckedRegularly(t *testing.T) {
 			}
 		}
 		after(0, "True ObjectStoreChecked", 0)
-		w.broken["link"] = store.ErrDenied
+		w.broken.Store("link", store.ErrDenied)
 		after(time.Minute, "True ObjectStoreChecked", 0)
 		after(time.Hour, "False SignedLinkRefused", 1)
-		clear(w.broken)
+		w.broken.Clear()
 		w.remove(w.etcd) // A restoreFrom needs the link too.
 		after(time.Minute, "True ObjectStoreChecked", 0)
 	})
@@ -118,7 +119,8 @@ func TestRestoreIsNotReadyWithoutAUsableStore(t *testing.T) {
 		after := func(failure error, generation int64, want string) {
 			t.Helper()
 			b := w.get()
-			b.Generation, w.broken["list"] = generation, failure
+			b.Generation = generation
+			w.broken.Store("list", failure)
 			must(t, w.api.Update(t.Context(), b))
 			w.run()
 			wantRestoreReady(t, w.get(), want)

@@ -36,12 +36,12 @@ func TestStalls(t *testing.T) {
 			w.remove(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "quay-secrets"}})
 		},
 			v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: Secret default/quay-secrets: the secrets bundle is unusable: the Secret does not exist; create it with the output of talosctl gen secrets under the key bundle."},
-		{"no credentials", func(w *world) { w.broken["settings"] = fmt.Errorf("%w: there is no Secret", store.ErrSettings) },
+		{"no credentials", func(w *world) { w.broken.Store("settings", fmt.Errorf("%w: there is no Secret", store.ErrSettings)) },
 			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: invalid object store settings: there is no Secret. Quorate retries automatically."},
-		{"refused", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w: AccessDenied", store.ErrDenied) },
+		{"refused", func(w *world) { w.broken.Store("list", fmt.Errorf("list objects: %w: AccessDenied", store.ErrDenied)) },
 			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: access denied: AccessDenied. " +
 				"Check the credentials (spec.objectStore.credentialsRef) and their permissions. Quorate retries automatically."},
-		{"refused without a known reason", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w", store.ErrRefused) },
+		{"refused without a known reason", func(w *world) { w.broken.Store("list", fmt.Errorf("list objects: %w", store.ErrRefused)) },
 			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: request rejected. " +
 				"Check spec.objectStore and the bucket's settings. Quorate retries automatically."},
 		{"no control plane", func(w *world) {

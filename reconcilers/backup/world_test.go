@@ -70,8 +70,8 @@ type world struct {
 	// content is what etcd holds, revision its last.
 	content  string
 	revision int64
-	// broken is what a call of that name answers.
-	broken map[string]error
+	// broken has the error that a call of that name answers with. The engine's timers read it while a test changes it.
+	broken sync.Map
 	// stream may change what a machine sends.
 	stream func(machine string, r io.Reader) io.Reader
 	// cutOff are the machines whose members have lost the others: they know no leader, have what
@@ -135,7 +135,7 @@ func newWorld(t *testing.T, edits ...func(*v1alpha1.TalosEtcdBackup)) *world {
 		})
 	}
 	w := &world{
-		t: t, dir: t.TempDir(), clock: clocktesting.NewFakePassiveClock(start), content: "first", revision: 100, broken: map[string]error{},
+		t: t, dir: t.TempDir(), clock: clocktesting.NewFakePassiveClock(start), content: "first", revision: 100,
 		cutOff: map[string]*etcdThen{}, learners: map[string]bool{},
 		api:    fakeapi.NewBuilder(scheme).WithStatusSubresource(b, &v1alpha1.EtcdBackup{}).WithObjects(objects...).Build(),
 		stream: func(_ string, r io.Reader) io.Reader { return r },
@@ -159,9 +159,15 @@ func (w *world) restart() {
 		Client: api, Live: api, Events: eventRecorder{w}, Clock: w.clock, Log: testr.New(w.t), Version: "v1.2.3", Scratch: w.t.TempDir(),
 		Plane: controlplane.New(api, talos.Timeouts{}), Source: w.source, Etcd: w, Inspector: w,
 		Stores: func(context.Context, *v1alpha1.TalosEtcdBackup) (store.Store, error) {
-			return &mortal{w.disk, w}, w.broken["settings"]
+			return &mortal{w.disk, w}, w.errorOf("settings")
 		},
 	}
+}
+
+func (w *world) errorOf(call string) error {
+	stored, _ := w.broken.Load(call)
+	err, _ := stored.(error)
+	return err
 }
 
 // call lets a call out, unless the process is dead.
@@ -179,7 +185,7 @@ func (w *world) call(what string, act func() error) error {
 	if dies && !p.killAfter {
 		return errKilled
 	}
-	err := w.broken[what]
+	err := w.errorOf(what)
 	if err == nil {
 		err = act()
 	}
