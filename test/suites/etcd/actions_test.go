@@ -24,7 +24,10 @@ type action struct {
 	sizes []int
 	// waitsFor are the obstacles that hold it up, in the order of obstacles. It completes in spite of the others.
 	waitsFor []*obstacle
-	spec     func(*v1alpha1.Etcd)
+	// meetsThemApart gives each of those its own Etcd. It is for an action of which several pods are refused at once: after 25 such
+	// events, the StatefulSet controller reports only one in five minutes, and its backoff grows meanwhile.
+	meetsThemApart bool
+	spec           func(*v1alpha1.Etcd)
 	// prepare runs before the obstacle is there. It returns what starts the action, and what waits for its end.
 	prepare func(*cell) (start, await func())
 	// replacesCluster is set if the members are meant to stop, so that no writer runs beside it.
@@ -68,9 +71,10 @@ var actions = []action{
 		c.fill(c.nextLargeKey)
 		return c.fragment(144)
 	}},
-	{name: "scale-out", sizes: []int{1, 3}, waitsFor: []*obstacle{refusingQuota, fullQuota, refusingPolicy, missingSecret}, prepare: func(c *cell) (start, await func()) {
-		return c.resize(c.size + 2)
-	}},
+	{
+		name: "scale-out", sizes: []int{1, 3}, waitsFor: []*obstacle{refusingQuota, fullQuota, refusingPolicy, missingSecret},
+		meetsThemApart: true, prepare: func(c *cell) (start, await func()) { return c.resize(c.size + 2) },
+	},
 	{name: "scale-in", sizes: []int{3}, prepare: func(c *cell) (start, await func()) { return c.resize(1) }},
 	// The wrong member goes at once. Only its replacement waits.
 	{name: "repair", sizes: []int{3}, waitsFor: []*obstacle{refusingQuota, refusingPolicy, missingSecret}, prepare: func(c *cell) (start, await func()) {
@@ -168,15 +172,24 @@ func (p *plant) readyPods() map[string]types.UID {
 // Each action meets each obstacle. No member stops serving, and no acknowledged write is lost. If the
 // action waits, the status names the obstacle, and the action goes on once the obstacle is gone.
 //
-// One Etcd meets all obstacles, because creating it and completing the action take most of the time.
+// Usually one Etcd meets all obstacles, because creating it and completing the action take most of the time.
 // Those that must not hold up the action stay until its end. The others take turns, without a gap.
 func TestActionsAgainstObstacles(t *testing.T) {
 	for _, a := range actions {
 		for _, size := range a.sizes {
-			t.Run(fmt.Sprintf("%s/%d", a.name, size), func(t *testing.T) {
-				t.Parallel()
-				newCell(t, a, size, nil).run(a)
-			})
+			meet := func(suffix string, turns ...*obstacle) {
+				t.Run(fmt.Sprintf("%s/%d%s", a.name, size, suffix), func(t *testing.T) {
+					t.Parallel()
+					newCell(t, a, size, nil).run(a, turns)
+				})
+			}
+			if !a.meetsThemApart {
+				meet("", a.waitsFor...)
+				continue
+			}
+			for _, o := range a.waitsFor {
+				meet("/"+o.name, o)
+			}
 		}
 		for _, e := range a.encounters {
 			t.Run(a.name+"/"+e.name, func(t *testing.T) {
@@ -208,7 +221,7 @@ func newCell(t *testing.T, a action, size int, prepare func(*plant)) *cell {
 	return c
 }
 
-func (c *cell) run(a action) {
+func (c *cell) run(a action, turns []*obstacle) {
 	start, await := a.prepare(c)
 	start = sync.OnceFunc(start)
 	var removeAtEnd []func()
@@ -224,7 +237,7 @@ func (c *cell) run(a action) {
 		w = c.write()
 	}
 	removePrevious := func() {}
-	for i, o := range a.waitsFor {
+	for i, o := range turns {
 		word, remove := o.put(c.plant)
 		if o == refusingPolicy && i > 0 {
 			// The API server asks policies first, then the slow webhook, and quotas last. A request from before
