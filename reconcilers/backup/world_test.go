@@ -165,8 +165,8 @@ func (w *world) restart() {
 }
 
 func (w *world) errorOf(call string) error {
-	stored, _ := w.broken.Load(call)
-	err, _ := stored.(error)
+	value, _ := w.broken.Load(call)
+	err, _ := value.(error)
 	return err
 }
 

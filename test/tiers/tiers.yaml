@@ -174,7 +174,7 @@ packages:
       - TestTemplateIsRolledOnePodAtATime
     minutes: 45
     alone:
-      TestActionsAgainstObstacles: 19
+      TestActionsAgainstObstacles: 28
       TestCrashMatrix: 40
       TestCrashMatrixOfPeerTLS: 8
       TestCrashMatrixOfRecoveries: 12

@@ -114,7 +114,8 @@ func (p *plant) lead(ordinal int) {
 			return nil
 		}
 		_, err := p.client(v.ClientURLs[from.ID]...).MoveLeader(ctx, v.Members[i].ID)
-		if !errors.Is(err, rpctypes.ErrNotLeader) && ctx.Err() == nil {
+		deadline, _ := ctx.Deadline() // etcd can report the timeout before ctx does.
+		if !errors.Is(err, rpctypes.ErrNotLeader) && time.Now().Before(deadline) {
 			must(p.t, err)
 		}
 		return err
