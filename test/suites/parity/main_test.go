@@ -1,8 +1,8 @@
 // Package parity has a real API server judge generated pairs of objects, with
 // one layer of the gate on at a time, and compares what the layers say: with each
 // other, and with the same layer in process. Every request is a dry run, so that
-// the objects stored once serve each layer. QUORATE_TEST_KUBERNETES=1.34 runs the
-// same on the oldest version.
+// the objects stored once serve each layer. make test-oldest runs the same on the
+// oldest supported Kubernetes.
 package parity
 
 import (
