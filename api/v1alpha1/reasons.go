@@ -190,6 +190,8 @@ const (
 	ReasonStoreChecked = "ObjectStoreChecked"
 	// ReasonSignedLinkRefused means that no signed link to a snapshot can be made or used.
 	ReasonSignedLinkRefused = "SignedLinkRefused"
+	// ReasonRestoreRouteUnknown means that signed links work through the manager's proxy, which a restore's pods may lack.
+	ReasonRestoreRouteUnknown = "RestoreRouteUnknown"
 	// ReasonNoConditionalWrites means that the object store cannot exclude a second Talos restore.
 	ReasonNoConditionalWrites = "NoConditionalWrites"
 	// ReasonStoreImmutable means that a Talos restore could not overwrite or delete its marker.

@@ -52,6 +52,7 @@ func newManagerCommand() *cobra.Command {
 			if o.Role == manager.RoleControllers && os.Getenv("QUORATE_WEBHOOK_ADDRESS") != "" {
 				o.Role = manager.RoleAll
 			}
+			o.RestoreRouteConfirmed = cmd.Flags().Changed("restore-no-proxy")
 			o.Config, o.Log = config, managerLog(verbose)
 			o.Version = buildVersion(version, debug.ReadBuildInfo)
 			// Decoding large objects makes much garbage, and the controllers have CPU time to spare.
@@ -96,7 +97,7 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 		"Proxy through which the pods that restore an Etcd reach https stores. The users of the Etcd's namespace can read this URL.")
 	flags.StringVar(&o.RestoreHTTPProxy, "restore-http-proxy", "", "The same as --restore-https-proxy, for http stores.")
 	flags.StringVar(&o.RestoreNoProxy, "restore-no-proxy", "", "Stores that the pods of a restore reach directly, in the format of NO_PROXY. "+
-		"If this flag and both proxies are empty, RestoreReady is checked with the manager's own proxy settings.")
+		"An empty value confirms that those pods reach the stores, so that RestoreReady can pass through the manager's own proxy.")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
 	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll),
 		"What this process runs: all, controllers, webhook or external-backups. "+

@@ -43,9 +43,9 @@ func checkLink(ctx context.Context, s Store, name, remedy string) error {
 	status, responded := errors.AsType[linkStatus](err)
 	switch {
 	case err == nil:
-		return body.Close()
+		return cmp.Or(body.Close(), link.routeDoubt())
 	case status == http.StatusNotFound:
-		return nil
+		return link.routeDoubt()
 	case routeRemedy != "" && responded && errors.Is(err, ErrUnreachable): // The store or the proxy may have sent the status.
 		return explain(ErrUnreachable, "the response was %w; %s", status, routeRemedy)
 	case routeRemedy != "" && responded:

@@ -32,10 +32,17 @@ func RouteLinks(httpProxy, httpsProxy, noProxy string) {
 	linkRoute.Store(new(route(config.ProxyFunc())))
 }
 
-// IsLinkRouteAssumed reports whether CheckLink uses proxy settings that a restore's pods may lack.
-func IsLinkRouteAssumed() bool {
-	own := httpproxy.FromEnvironment()
-	return linkRoute.Load() == nil && (own.HTTPProxy != "" || own.HTTPSProxy != "")
+var isLinkRouteConfirmed atomic.Bool
+
+// ConfirmLinkRoute sets whether the administrator has said that a restore's pods reach the stores without a proxy from RouteLinks.
+func ConfirmLinkRoute(isConfirmed bool) { isLinkRouteConfirmed.Store(isConfirmed) }
+
+// routeDoubt returns ErrRouteUnknown if CheckLink uses a proxy that a restore's pods may lack.
+func (l Link) routeDoubt() error {
+	if linkRoute.Load() == nil && !isLinkRouteConfirmed.Load() && environmentRoute().proxyFor(l.URL) != "" {
+		return ErrRouteUnknown
+	}
+	return nil
 }
 
 // CheckLinkProxy returns an error if a proxy is unfit for RouteLinks. No error contains the proxy's URL.

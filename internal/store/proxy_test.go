@@ -77,6 +77,8 @@ func TestWorkingRouteIsNotRefused(t *testing.T) {
 		switch {
 		case !r.URL.IsAbs(): // The request has bypassed the proxy.
 			panic(http.ErrAbortHandler)
+		case r.URL.Path == "/backups/absent":
+			w.WriteHeader(http.StatusNotFound)
 		case r.URL.Path == "/backups/busy":
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case r.URL.Path == "/backups/slow":
@@ -93,8 +95,14 @@ func TestWorkingRouteIsNotRefused(t *testing.T) {
 	}
 
 	RouteLinks("", "", "")
-	if err := s.CheckLink(t.Context(), "a"); err != nil {
-		t.Errorf("with a proxy that the platform adds to every pod: %v", err)
+	defer ConfirmLinkRoute(false)
+	for isConfirmed, want := range map[bool]error{false: ErrRouteUnknown, true: nil} {
+		ConfirmLinkRoute(isConfirmed)
+		for _, name := range []string{"a", "absent"} {
+			if err := s.CheckLink(t.Context(), name); !errors.Is(err, want) {
+				t.Errorf("the link to %s through a platform's proxy, confirmed=%t: got %v, want %v", name, isConfirmed, err, want)
+			}
+		}
 	}
 
 	RouteLinks("http://pods:public@"+proxy.Listener.Addr().String(), "", "")
@@ -104,6 +112,20 @@ func TestWorkingRouteIsNotRefused(t *testing.T) {
 			t.Errorf("a %s store gives %v, with the cause %q", name, err, Cause(err))
 		}
 		cancel()
+	}
+}
+
+func TestStoreThatBypassesTheProxyHasAKnownRoute(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	setProxyEnvironment(t, server.URL)
+	// Go uses no proxy for a loopback address.
+	s, err := New(Options{Endpoint: server.URL, Bucket: "backups", AccessKeyID: "id", SecretAccessKey: "key"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.CheckLink(t.Context(), "a"); err != nil {
+		t.Error(err)
 	}
 }
 

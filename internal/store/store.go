@@ -30,6 +30,8 @@ var (
 	ErrImmutable = errors.New("the store refuses to overwrite or delete objects")
 	// ErrUnconditional says that the store ignores, rejects or misjudges the condition of a write.
 	ErrUnconditional = errors.New("the store does not support conditional writes")
+	// ErrRouteUnknown says that a signed link works through this process's proxy, which a restore's pods may lack.
+	ErrRouteUnknown = errors.New("the route of a restore's pods to the store is unknown")
 	// ErrSettings says that the settings of a store cannot be used as they are.
 	ErrSettings = errors.New("invalid object store settings")
 	// ErrName says that a name cannot be an object's.
@@ -98,6 +100,7 @@ type Store interface {
 	// CheckLink signs a link as a restore does, and opens it. It writes nothing, and passes if the store
 	// responds that the object does not exist. A transient failure is ErrUnreachable. A failed connection is ErrRefused
 	// if RouteLinks gives the link a route of its own. Cause returns the remedy. No error contains the link.
+	// Without such a route or ConfirmLinkRoute, a link that was opened through a proxy gives ErrRouteUnknown.
 	CheckLink(ctx context.Context, name string) error
 	// Fingerprint is a hash of the location, the encryption settings and the Secret's credentials, with
 	// 32 characters. It stays the same when temporary credentials are renewed. It is empty for a folder.

@@ -176,12 +176,13 @@ func judgeProbe(err error) checkResult {
 func judgeLink(err error) checkResult {
 	switch {
 	case err == nil:
-		message := "The store accepts the signed links that a restore needs."
-		if store.IsLinkRouteAssumed() {
-			message += " The check used the manager's proxy settings. Unless pods in this namespace can reach the store, " +
-				"set the chart value restorePods (--restore-https-proxy, --restore-http-proxy)."
-		}
-		return passed(message)
+		return passed("The store accepts the signed links that a restore needs.")
+	case errors.Is(err, store.ErrRouteUnknown):
+		return checkResult{metav1.ConditionUnknown, v1alpha1.ReasonRestoreRouteUnknown, v1alpha1.Problem{
+			Cause: "Signed links work through the manager's proxy, but the pods of a restore may have no route to the store.",
+			Steps: conditions.Do("Give those pods a proxy with the chart value restorePods (--restore-https-proxy, --restore-http-proxy), " +
+				"or pass --restore-no-proxy= to the manager if they already reach the store"),
+		}}
 	case engine.IsStoreFailure(err) && !errors.Is(err, store.ErrUnreachable):
 		return checkResult{metav1.ConditionFalse, v1alpha1.ReasonSignedLinkRefused, v1alpha1.Problem{
 			Cause: "A restore would fail, because its pods download the snapshot with a signed link", Detail: engine.CauseOf(err),

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -99,18 +98,9 @@ func TestSignedLinksAreCheckedRegularly(t *testing.T) {
 		w.broken.Clear()
 		w.remove(w.etcd) // A restoreFrom needs the link too.
 		after(time.Minute, "True ObjectStoreChecked", 0)
+		w.broken.Store("link", store.ErrRouteUnknown)
+		after(time.Hour, "Unknown RestoreRouteUnknown", 1)
 	})
-}
-
-func TestCheckThroughTheManagersProxySaysSo(t *testing.T) {
-	t.Setenv("HTTPS_PROXY", "http://127.0.0.1:3128")
-	defer store.RouteLinks("", "", "")
-	for noProxy, isAssumed := range map[string]bool{"": true, "*": false} {
-		store.RouteLinks("", "", noProxy)
-		if got := judgeLink(nil); got.Status != "True" || strings.Contains(got.Cause, "restorePods") != isAssumed {
-			t.Errorf("--restore-no-proxy=%s gives %+v", noProxy, got)
-		}
-	}
 }
 
 func TestRestoreIsNotReadyWithoutAUsableStore(t *testing.T) {

@@ -47,6 +47,7 @@ func Run(ctx context.Context, o Options) error {
 	})
 	snapshot.LimitScratch(snapshot.Scratch{Size: o.ScratchSize, KeepFreePercent: o.KeepFreePercent})
 	store.RouteLinks(o.RestoreHTTPProxy, o.RestoreHTTPSProxy, o.RestoreNoProxy)
+	store.ConfirmLinkRoute(o.RestoreRouteConfirmed)
 	r, err := newReplica(o)
 	if err != nil {
 		return err

@@ -93,6 +93,8 @@ type Options struct {
 	// RestoreHTTPProxy, RestoreHTTPSProxy and RestoreNoProxy stand for HTTP_PROXY, HTTPS_PROXY and NO_PROXY when
 	// a pod downloads a snapshot for an Etcd. The users of the Etcd's namespace can read the proxy's URL.
 	RestoreHTTPProxy, RestoreHTTPSProxy, RestoreNoProxy string
+	// RestoreRouteConfirmed says that such a pod reaches the stores even if the three settings above are empty.
+	RestoreRouteConfirmed bool
 	// GateOnly leaves the controllers out.
 	GateOnly bool
 	// Role is RoleWebhook or RoleControllers for a process that runs only that part. RoleAll, or
