@@ -52,7 +52,6 @@ func newManagerCommand() *cobra.Command {
 			if o.Role == manager.RoleControllers && os.Getenv("QUORATE_WEBHOOK_ADDRESS") != "" {
 				o.Role = manager.RoleAll
 			}
-			o.RestoreRouteConfirmed = cmd.Flags().Changed("restore-no-proxy")
 			o.Config, o.Log = config, managerLog(verbose)
 			o.Version = buildVersion(version, debug.ReadBuildInfo)
 			// Decoding large objects makes much garbage, and the controllers have CPU time to spare.
@@ -96,7 +95,7 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.StringVar(&o.RestoreHTTPSProxy, "restore-https-proxy", "",
 		"Proxy through which the pods that restore an Etcd reach https stores. The users of the Etcd's namespace can read this URL.")
 	flags.StringVar(&o.RestoreHTTPProxy, "restore-http-proxy", "", "The same as --restore-https-proxy, for http stores.")
-	flags.StringVar(&o.RestoreNoProxy, "restore-no-proxy", "", "Stores that the pods of a restore reach directly, in the format of NO_PROXY. "+
+	flags.Var(restoreNoProxy{o}, "restore-no-proxy", "Stores that the pods of a restore reach directly, in the format of NO_PROXY. "+
 		"An empty value confirms that those pods reach the stores, so that RestoreReady can pass through the manager's own proxy.")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
 	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll),
@@ -126,6 +125,17 @@ func (b *byteSize) Set(text string) error {
 	q, err := resource.ParseQuantity(text)
 	*b = byteSize(q.Value())
 	return err
+}
+
+// restoreNoProxy is a flag whose empty value differs from its absence.
+type restoreNoProxy struct{ options *manager.Options }
+
+func (f restoreNoProxy) String() string { return f.options.RestoreNoProxy }
+func (f restoreNoProxy) Type() string   { return "string" }
+
+func (f restoreNoProxy) Set(text string) error {
+	f.options.RestoreNoProxy, f.options.RestoreRouteConfirmed = text, true
+	return nil
 }
 
 func certificateFlags(flags *pflag.FlagSet, p *certs.Policy) {

@@ -186,7 +186,7 @@ groups:
     for: 30m
     labels: {severity: warning}
     annotations:
-      summary: The store of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} lacks something that a restore needs.
+      summary: The store of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup }} lacks something that a restore needs, or could not be checked.
       runbook: Check the backup's RestoreReady condition. Its message gives the cause and how to resolve it.
       command: *backup
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/backup/stores.md#check-that-a-restore-would-work
