@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,6 +101,10 @@ func TestSignedLinksAreCheckedRegularly(t *testing.T) {
 		after(time.Minute, "True ObjectStoreChecked", 0)
 		w.broken.Store("link", store.ErrRouteUnknown)
 		after(time.Hour, "Unknown RestoreRouteUnknown", 1)
+		c := meta.FindStatusCondition(w.get().BackupStatus().Conditions, v1alpha1.ConditionRestoreReady)
+		if !strings.Contains(c.Message, "restorePods") {
+			t.Errorf("the message does not name the remedy: %s", c.Message)
+		}
 	})
 }
 
