@@ -55,9 +55,17 @@ type ExternalEtcdSpec struct {
 	// credentialsRef names a Secret with the CA of etcd's serving certificates
 	// (ca.crt), a client certificate (tls.crt and tls.key), and a login (username
 	// and password). Each of the three is optional, and username defaults to root.
-	// If authentication is enabled, the user needs the role root.
+	// Bitnami's keys etcd-root-password, cert.pem and key.pem are read too, so you
+	// can name a chart's own Secret. If authentication is enabled, the user needs
+	// the role root.
 	// +optional
 	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`
+
+	// caRef names a Secret whose ca.crt is the CA of etcd's serving certificates,
+	// for a chart that keeps the CA apart from the client certificate. It replaces
+	// the ca.crt of credentialsRef. No other key is used.
+	// +optional
+	CARef LocalRef `json:"caRef,omitzero"`
 
 	// action is Deny, which refuses a dangerous request, or Warn, which admits it
 	// with a warning and records it. Defaults to Deny.
@@ -81,8 +89,8 @@ type ExternalEtcdStatus struct {
 	// conditions describe the state of the cluster. Quorate: enough voting
 	// members are healthy to commit writes; Unknown if Quorate cannot ask.
 	// Protected: admission checks the requests for the cluster's objects. Ready:
-	// both are True, and every pod has a healthy member. MembersUnmatched and
-	// CertificateExpiring are absent instead of False.
+	// both are True, and every pod has a healthy member. The other conditions
+	// are warnings, and are absent instead of False.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -96,9 +104,16 @@ type ExternalEtcdStatus struct {
 	// +kubebuilder:validation:MaxItems=16
 	Problems []Problem `json:"problems,omitempty"`
 
-	// clusterID is the etcd cluster ID that the members last reported.
+	// clusterID is the ID of the etcd cluster that Quorate protects. It changes
+	// only when every pod answers for one other cluster, as after a restore.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`
+
+	// revision is a revision that this cluster has reached, renewed every 30
+	// seconds. An emptied cluster can have the same ID, but has a lower revision.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Revision int64 `json:"revision,omitempty"`
 
 	// members lists all members in etcd's member list, at most 20. Without a
 	// quorum it is the last known list, in which no member is healthy.
@@ -115,6 +130,18 @@ type ExternalEtcdStatus struct {
 	// +optional
 	MembersCheckedAt metav1.Time `json:"membersCheckedAt,omitzero"`
 
+	// pods has what etcd in each pod last answered, at most 20.
+	// +optional
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=20
+	Pods []ExternalEtcdPod `json:"pods,omitempty"`
+
+	// podsCheckedAt is when the manager last asked the pods. It is renewed every 30
+	// seconds. Admission ignores the answers if it is older than a minute.
+	// +optional
+	PodsCheckedAt metav1.Time `json:"podsCheckedAt,omitzero"`
+
 	// endpoints lists the client URLs of the members that have a pod.
 	// +optional
 	// +listType=atomic
@@ -125,6 +152,118 @@ type ExternalEtcdStatus struct {
 	// while the StatefulSet is missing, so that the volumes stay protected.
 	// +optional
 	StatefulSet *ExternalStatefulSet `json:"statefulSet,omitempty"`
+
+	// notice describes a request for the StatefulSet that the webhook has seen
+	// within the last minute.
+	// +optional
+	Notice *ExternalEtcdNotice `json:"notice,omitempty"`
+
+	// overrides lists the annotations that skip a check on the cluster's objects,
+	// on the Nodes of its pods, and on the keys of its backups, at most 64.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	Overrides []Override `json:"overrides,omitempty"`
+}
+
+// PodAnswer is how etcd in a pod has answered the manager.
+// +kubebuilder:validation:Enum=Member;NoLeader;Denied;None
+type PodAnswer string
+
+// The answers of a pod.
+const (
+	// AnswerMember means that the pod's member has a leader, and has said which member it is.
+	AnswerMember PodAnswer = "Member"
+	// AnswerNoLeader means that the pod's member reports no leader.
+	AnswerNoLeader PodAnswer = "NoLeader"
+	// AnswerDenied means that the pod's member has a leader, but refuses the manager's credentials.
+	AnswerDenied PodAnswer = "Denied"
+	// AnswerNone means that the manager knows nothing of the pod's member. It may be serving.
+	AnswerNone PodAnswer = "None"
+)
+
+// ExternalEtcdPod is what etcd in one pod has answered.
+type ExternalEtcdPod struct {
+	// name is the pod's name.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name"`
+
+	// uid is the UID of the pod that was asked. It is unset while the pod is missing.
+	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=64
+	UID types.UID `json:"uid,omitempty"`
+
+	// restarts is how often the pod's containers had restarted. Admission ignores
+	// the answer after another restart.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Restarts int32 `json:"restarts,omitempty"`
+
+	// answer is Member if etcd has a leader, NoLeader if it reports none, Denied if
+	// it has a leader but refuses the credentials, and None otherwise.
+	// +required
+	Answer PodAnswer `json:"answer"`
+
+	// since is when the manager first got this answer from this run of the pod.
+	// +optional
+	Since metav1.Time `json:"since,omitzero"`
+
+	// steady is true once the answer has lasted for longer than an election, or than
+	// the temporary etcd of a start script.
+	// +optional
+	Steady bool `json:"steady,omitempty"`
+
+	// clusterID is the cluster that the pod last answered for.
+	// +optional
+	ClusterID HexID `json:"clusterID,omitempty"`
+
+	// memberID is the member that the pod last answered as.
+	// +optional
+	MemberID HexID `json:"memberID,omitempty"`
+
+	// revision is the revision that the pod last reported, renewed every 30 seconds.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Revision int64 `json:"revision,omitempty"`
+
+	// diverged is true if the pod has other data than the protected cluster: it has
+	// another cluster ID, or its cluster has gone back to a lower revision. No
+	// volume can be deleted while a pod has diverged.
+	// +optional
+	Diverged bool `json:"diverged,omitempty"`
+}
+
+// ExternalEtcdNotice describes a request for an ExternalEtcd's StatefulSet. Helm
+// sends its next request at once, so the webhook holds the request until the
+// status has its notice.
+type ExternalEtcdNotice struct {
+	// id tells one notice from the next.
+	// +required
+	// +kubebuilder:validation:MaxLength=64
+	ID string `json:"id"`
+
+	// at is when the webhook saw the request.
+	// +required
+	At metav1.Time `json:"at"`
+
+	// dropped lists the dependencies that the new pod template does not need, at
+	// most 64. They can be deleted.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=300
+	Dropped []string `json:"dropped,omitempty"`
+
+	// deletionRefused is true if the StatefulSet's deletion was refused. Its
+	// companions then cannot be deleted either.
+	// +optional
+	DeletionRefused bool `json:"deletionRefused,omitempty"`
+
+	// checked is true once the members have been checked after the request.
+	// +optional
+	Checked bool `json:"checked,omitempty"`
 }
 
 // ExternalEtcdMember is a member of an ExternalEtcd's cluster, with its pod.
@@ -171,18 +310,27 @@ type ExternalStatefulSet struct {
 	// +kubebuilder:validation:items:MaxLength=253
 	ClaimTemplates []string `json:"claimTemplates,omitempty"`
 
-	// ephemeral is true if the pods have neither a PVC nor a hostPath volume, so
-	// that a member loses its data with its pod.
+	// ephemeral is true if etcd's data directory is neither on a PVC nor on a
+	// hostPath volume, so that a member loses its data with its pod.
 	// +optional
 	Ephemeral bool `json:"ephemeral,omitempty"`
 
-	// dependencies lists the other objects that the pods need, at most 64, such
-	// as services/etcd-headless and secrets/etcd. They cannot be deleted.
+	// dependencies lists the other objects that the pods or their clients need, at
+	// most 64, such as services/etcd and secrets/etcd. They cannot be deleted.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=300
 	Dependencies []string `json:"dependencies,omitempty"`
+
+	// companions lists the PodDisruptionBudgets and the NetworkPolicies that select
+	// the pods, at most 64. An upgrade can delete them, but an uninstallation that
+	// was refused cannot.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=300
+	Companions []string `json:"companions,omitempty"`
 }
 
 // ExternalEtcdList is a list of ExternalEtcd.

@@ -82,12 +82,29 @@ spec:
                 - Deny
                 - Warn
                 type: string
+              caRef:
+                description: |-
+                  caRef names a Secret whose ca.crt is the CA of etcd's serving certificates,
+                  for a chart that keeps the CA apart from the client certificate. It replaces
+                  the ca.crt of credentialsRef. No other key is used.
+                properties:
+                  name:
+                    description: name is the name of the referenced object.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
               credentialsRef:
                 description: |-
                   credentialsRef names a Secret with the CA of etcd's serving certificates
                   (ca.crt), a client certificate (tls.crt and tls.key), and a login (username
                   and password). Each of the three is optional, and username defaults to root.
-                  If authentication is enabled, the user needs the role root.
+                  Bitnami's keys etcd-root-password, cert.pem and key.pem are read too, so you
+                  can name a chart's own Secret. If authentication is enabled, the user needs
+                  the role root.
                 properties:
                   name:
                     description: name is the name of the referenced object.
@@ -128,8 +145,9 @@ spec:
             description: status is the observed state of the cluster. Read-only.
             properties:
               clusterID:
-                description: clusterID is the etcd cluster ID that the members last
-                  reported.
+                description: |-
+                  clusterID is the ID of the etcd cluster that Quorate protects. It changes
+                  only when every pod answers for one other cluster, as after a restore.
                 maxLength: 16
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
@@ -139,8 +157,8 @@ spec:
                   conditions describe the state of the cluster. Quorate: enough voting
                   members are healthy to commit writes; Unknown if Quorate cannot ask.
                   Protected: admission checks the requests for the cluster's objects. Ready:
-                  both are True, and every pod has a healthy member. MembersUnmatched and
-                  CertificateExpiring are absent instead of False.
+                  both are True, and every pod has a healthy member. The other conditions
+                  are warnings, and are absent instead of False.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -319,6 +337,42 @@ spec:
                   older than a minute.
                 format: date-time
                 type: string
+              notice:
+                description: |-
+                  notice describes a request for the StatefulSet that the webhook has seen
+                  within the last minute.
+                properties:
+                  at:
+                    description: at is when the webhook saw the request.
+                    format: date-time
+                    type: string
+                  checked:
+                    description: checked is true once the members have been checked
+                      after the request.
+                    type: boolean
+                  deletionRefused:
+                    description: |-
+                      deletionRefused is true if the StatefulSet's deletion was refused. Its
+                      companions then cannot be deleted either.
+                    type: boolean
+                  dropped:
+                    description: |-
+                      dropped lists the dependencies that the new pod template does not need, at
+                      most 64. They can be deleted.
+                    items:
+                      maxLength: 300
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  id:
+                    description: id tells one notice from the next.
+                    maxLength: 64
+                    type: string
+                required:
+                - at
+                - id
+                type: object
               observedGeneration:
                 description: |-
                   observedGeneration is the metadata.generation that this status reflects.
@@ -326,6 +380,135 @@ spec:
                 format: int64
                 minimum: -1
                 type: integer
+              overrides:
+                description: |-
+                  overrides lists the annotations that skip a check on the cluster's objects,
+                  on the Nodes of its pods, and on the keys of its backups, at most 64.
+                items:
+                  description: Override is an annotation that skips a check, on an
+                    Etcd or on one of its objects.
+                  properties:
+                    annotation:
+                      description: annotation is quorate.dev/skip-protection or quorate.dev/skip-restart-check.
+                      maxLength: 63
+                      type: string
+                    fieldManager:
+                      description: |-
+                        fieldManager has set the annotation, according to the object's managedFields.
+                        A client chooses this name itself, so it does not identify a user.
+                      maxLength: 128
+                      type: string
+                    kind:
+                      description: kind is the kind of the annotated object, such
+                        as Pod.
+                      maxLength: 63
+                      type: string
+                    name:
+                      description: name is the name of the annotated object.
+                      maxLength: 253
+                      type: string
+                    since:
+                      description: since is the earliest time at which the annotation
+                        is known to have been set.
+                      format: date-time
+                      type: string
+                    uid:
+                      description: uid tells the annotated object from an earlier
+                        one with the same name.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - annotation
+                  - kind
+                  - name
+                  - since
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
+              pods:
+                description: pods has what etcd in each pod last answered, at most
+                  20.
+                items:
+                  description: ExternalEtcdPod is what etcd in one pod has answered.
+                  properties:
+                    answer:
+                      description: |-
+                        answer is Member if etcd has a leader, NoLeader if it reports none, Denied if
+                        it has a leader but refuses the credentials, and None otherwise.
+                      enum:
+                      - Member
+                      - NoLeader
+                      - Denied
+                      - None
+                      type: string
+                    clusterID:
+                      description: clusterID is the cluster that the pod last answered
+                        for.
+                      maxLength: 16
+                      minLength: 1
+                      pattern: ^[1-9a-f][0-9a-f]*$
+                      type: string
+                    diverged:
+                      description: |-
+                        diverged is true if the pod has other data than the protected cluster: it has
+                        another cluster ID, or its cluster has gone back to a lower revision. No
+                        volume can be deleted while a pod has diverged.
+                      type: boolean
+                    memberID:
+                      description: memberID is the member that the pod last answered
+                        as.
+                      maxLength: 16
+                      minLength: 1
+                      pattern: ^[1-9a-f][0-9a-f]*$
+                      type: string
+                    name:
+                      description: name is the pod's name.
+                      maxLength: 253
+                      type: string
+                    restarts:
+                      description: |-
+                        restarts is how often the pod's containers had restarted. Admission ignores
+                        the answer after another restart.
+                      format: int32
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: revision is the revision that the pod last reported,
+                        renewed every 30 seconds.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    since:
+                      description: since is when the manager first got this answer
+                        from this run of the pod.
+                      format: date-time
+                      type: string
+                    steady:
+                      description: |-
+                        steady is true once the answer has lasted for longer than an election, or than
+                        the temporary etcd of a start script.
+                      type: boolean
+                    uid:
+                      description: uid is the UID of the pod that was asked. It is
+                        unset while the pod is missing.
+                      maxLength: 64
+                      type: string
+                  required:
+                  - answer
+                  - name
+                  type: object
+                maxItems: 20
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              podsCheckedAt:
+                description: |-
+                  podsCheckedAt is when the manager last asked the pods. It is renewed every 30
+                  seconds. Admission ignores the answers if it is older than a minute.
+                format: date-time
+                type: string
               problems:
                 description: |-
                   problems has the identity, the severity and the parts of the messages in
@@ -423,6 +606,13 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              revision:
+                description: |-
+                  revision is a revision that this cluster has reached, renewed every 30
+                  seconds. An emptied cluster can have the same ID, but has a lower revision.
+                format: int64
+                minimum: 0
+                type: integer
               statefulSet:
                 description: |-
                   statefulSet is what the controller last read from the StatefulSet. It stays
@@ -437,10 +627,21 @@ spec:
                     maxItems: 4
                     type: array
                     x-kubernetes-list-type: atomic
+                  companions:
+                    description: |-
+                      companions lists the PodDisruptionBudgets and the NetworkPolicies that select
+                      the pods, at most 64. An upgrade can delete them, but an uninstallation that
+                      was refused cannot.
+                    items:
+                      maxLength: 300
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
                   dependencies:
                     description: |-
-                      dependencies lists the other objects that the pods need, at most 64, such
-                      as services/etcd-headless and secrets/etcd. They cannot be deleted.
+                      dependencies lists the other objects that the pods or their clients need, at
+                      most 64, such as services/etcd and secrets/etcd. They cannot be deleted.
                     items:
                       maxLength: 300
                       type: string
@@ -449,8 +650,8 @@ spec:
                     x-kubernetes-list-type: atomic
                   ephemeral:
                     description: |-
-                      ephemeral is true if the pods have neither a PVC nor a hostPath volume, so
-                      that a member loses its data with its pod.
+                      ephemeral is true if etcd's data directory is neither on a PVC nor on a
+                      hostPath volume, so that a member loses its data with its pod.
                     type: boolean
                   replicas:
                     description: replicas is the StatefulSet's spec.replicas.
