@@ -40,14 +40,15 @@ type ExternalEtcdBackupSpec struct {
 	// +kubebuilder:validation:MaxItems=10
 	Endpoints []URL `json:"endpoints,omitempty"`
 
-	// externalEtcdRef names an ExternalEtcd, whose endpoints are used. So are its
-	// credentials, unless credentialsRef is set.
+	// externalEtcdRef names an ExternalEtcd, whose endpoints and caRef are used. So
+	// are its credentials, unless credentialsRef is set.
 	// +optional
 	ExternalEtcdRef LocalRef `json:"externalEtcdRef,omitzero"`
 
 	// credentialsRef names a Secret with the CA of etcd's serving certificates
 	// (ca.crt), a client certificate (tls.crt and tls.key), and a login (username
 	// and password). Each of the three is optional, and username defaults to root.
+	// Bitnami's keys etcd-root-password, cert.pem and key.pem are read too.
 	// If authentication is enabled, the user needs the role root.
 	// +optional
 	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`

@@ -105,6 +105,7 @@ spec:
                   credentialsRef names a Secret with the CA of etcd's serving certificates
                   (ca.crt), a client certificate (tls.crt and tls.key), and a login (username
                   and password). Each of the three is optional, and username defaults to root.
+                  Bitnami's keys etcd-root-password, cert.pem and key.pem are read too.
                   If authentication is enabled, the user needs the role root.
                 properties:
                   name:
@@ -134,8 +135,8 @@ spec:
                 x-kubernetes-list-type: atomic
               externalEtcdRef:
                 description: |-
-                  externalEtcdRef names an ExternalEtcd, whose endpoints are used. So are its
-                  credentials, unless credentialsRef is set.
+                  externalEtcdRef names an ExternalEtcd, whose endpoints and caRef are used. So
+                  are its credentials, unless credentialsRef is set.
                 properties:
                   name:
                     description: name is the name of the referenced object.

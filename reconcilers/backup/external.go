@@ -38,8 +38,10 @@ type externalSubject struct {
 	tracker    *atomic.Pointer[external.Tracker]
 
 	// endpoints and secret are the backup's own, or those of its ExternalEtcd.
-	endpoints   []v1alpha1.URL
-	secret      string
+	endpoints []v1alpha1.URL
+	secret    string
+	// caSecret is the name in the ExternalEtcd's spec.caRef.
+	caSecret    string
 	credentials external.Credentials
 	// unusable is why there are no endpoints, or why the credentials cannot be used.
 	unusable error
@@ -93,31 +95,54 @@ func (c *externalSubject) newTracker(ctx context.Context, repository backup.Repo
 
 // readCredentials returns only the API server's errors. The snapshots are listed even if the credentials are unusable.
 func (c *externalSubject) readCredentials(ctx context.Context) error {
-	reject := func(cause error) {
-		text := "Cannot use spec.credentialsRef"
-		if c.secret != c.object.Spec.CredentialsRef.Name {
-			text += " of ExternalEtcd " + c.object.Spec.ExternalEtcdRef.Name
-		}
-		c.unusable = engine.Problem{Reason: v1alpha1.ReasonCredentialsUnusable, Stalls: true}.Because(text, cause)
+	field, ofReference := "spec.credentialsRef", " of ExternalEtcd "+c.object.Spec.ExternalEtcdRef.Name
+	if c.secret != c.object.Spec.CredentialsRef.Name {
+		field += ofReference
 	}
 	var data map[string][]byte
 	if c.secret != "" {
-		secret, err := cycle.Get[corev1.Secret](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.secret})
+		secret, err := c.readSecret(ctx, field, c.secret)
 		if secret == nil {
-			reject(fmt.Errorf("there is no Secret %s; create it", c.secret))
 			return err
 		}
 		data = map[string][]byte{} // An empty Secret has no map.
 		maps.Copy(data, secret.Data)
 	}
 	var invalid error
-	if c.credentials, invalid = external.ParseCredentials(data, urlsOf(c.endpoints)); invalid != nil {
-		reject(invalid)
+	if c.caSecret != "" {
+		caField := "spec.caRef" + ofReference
+		secret, err := c.readSecret(ctx, caField, c.caSecret)
+		if secret == nil {
+			return err
+		}
+		if data, invalid = external.WithCA(data, secret); invalid != nil {
+			c.reject(caField, invalid)
+			return nil
+		}
+		field += " or " + caField
 	}
 	if c.hasReference() {
-		c.credentials = c.credentials.WithDerivedEndpoints()
+		c.credentials, invalid = external.ParsePodCredentials(data, c.caSecret)
+	} else {
+		c.credentials, invalid = external.ParseCredentials(data, urlsOf(c.endpoints))
+	}
+	if invalid != nil {
+		c.reject(field, invalid)
 	}
 	return nil
+}
+
+// readSecret returns nil, and rejects the field that names the Secret, if that cannot be read.
+func (c *externalSubject) readSecret(ctx context.Context, field, name string) (*corev1.Secret, error) {
+	secret, err := cycle.Get[corev1.Secret](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: name})
+	if secret == nil {
+		c.reject(field, fmt.Errorf("there is no Secret %s; create it", name))
+	}
+	return secret, err
+}
+
+func (c *externalSubject) reject(field string, cause error) {
+	c.unusable = engine.Problem{Reason: v1alpha1.ReasonCredentialsUnusable, Stalls: true}.Because("Cannot use "+field, cause)
 }
 
 // CheckAvailable implements engine.Source.

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -137,10 +138,59 @@ func TestMembersOfAnExternalEtcdComeAndGo(t *testing.T) {
 	}
 }
 
+func TestBackupFollowsAnExternalEtcdToTLS(t *testing.T) {
+	s, e := newExternalShelf(t), &v1alpha1.ExternalEtcd{}
+	ca, _, err := cert.GenerateSelfSignedCertKeyWithOptions(cert.SelfSignedCertKeyOptions{Host: "example.com", MaxAge: 36500 * day})
+	must(t, err)
+	for name, data := range map[string]map[string][]byte{"certs": {"ca.crt": ca}, "root": {"etcd-root-password": []byte("chart")}} {
+		must(t, s.api.Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}, Data: data}))
+	}
+	e.Spec.CredentialsRef.Name, e.Spec.CARef.Name = "root", "certs"
+	if !hasChangedAccess(event.UpdateEvent{ObjectOld: &v1alpha1.ExternalEtcd{Spec: v1alpha1.ExternalEtcdSpec{CARef: e.Spec.CARef}},
+		ObjectNew: &v1alpha1.ExternalEtcd{}}) {
+		t.Error("another caRef does not wake the backup")
+	}
+	s.referTo(e)
+	s.r.readProgress = func(_ context.Context, o etcd.Options) (etcd.Progress, error) {
+		if hasCA := o.TLS != nil && o.TLS.RootCAs != nil; hasCA != strings.HasPrefix(o.Endpoints[0], "https:") || o.Login == nil {
+			t.Errorf("the options are %+v", o)
+		}
+		return *s.cluster, nil
+	}
+	newest := s.keepOf("current", time.Hour, 1)
+	const plainA, plainB, secureA, secureB = "http://a.etcd:2379", "http://b.etcd:2379", "https://a.etcd:2379", "https://b.etcd:2379"
+	for _, c := range []struct {
+		healthy         string
+		endpoints, want []v1alpha1.URL
+	}{
+		{"a b", []v1alpha1.URL{plainA, plainB}, []v1alpha1.URL{plainA, plainB}},
+		{"a", []v1alpha1.URL{plainA, secureB}, []v1alpha1.URL{plainA}},
+		{"a b", []v1alpha1.URL{plainA, secureB}, []v1alpha1.URL{secureB}},
+		{"", []v1alpha1.URL{plainA, secureB}, []v1alpha1.URL{secureB}},
+		{"a b", []v1alpha1.URL{secureA, secureB}, []v1alpha1.URL{secureA, secureB}},
+	} {
+		e.Status.Endpoints, e.Status.Members = c.endpoints, nil
+		for _, pod := range []string{"a", "b"} {
+			member := v1alpha1.EtcdMember{Healthy: strings.Contains(c.healthy, pod)}
+			e.Status.Members = append(e.Status.Members, v1alpha1.ExternalEtcdMember{EtcdMember: member, Pod: pod})
+		}
+		must(t, s.api.Update(t.Context(), e))
+		status := s.expectListed(newest)
+		if len(status.EarlierEtcds)+len(status.Problems) > 0 || !slices.Equal(status.ObservedEndpoints, c.want) {
+			t.Errorf("%v: the backup uses %s, and has the problems %+v", c, status.ObservedEndpoints, status.Problems)
+		}
+	}
+}
+
 func TestUnusableExternalEtcd(t *testing.T) {
 	withEndpoint := func(secret string) *v1alpha1.ExternalEtcd {
 		e := &v1alpha1.ExternalEtcd{Status: v1alpha1.ExternalEtcdStatus{Endpoints: []v1alpha1.URL{"http://a:2379"}}}
 		e.Spec.CredentialsRef.Name = secret
+		return e
+	}
+	withCA := func(secret string) *v1alpha1.ExternalEtcd {
+		e := withEndpoint("")
+		e.Spec.CARef.Name = secret
 		return e
 	}
 	for want, c := range map[string]struct {
@@ -151,7 +201,9 @@ func TestUnusableExternalEtcd(t *testing.T) {
 		"ExternalEtcd milvus has not found any members": {etcd: &v1alpha1.ExternalEtcd{}},
 		"does not serve ExternalEtcds":                  {change: func(s externalShelf) { s.r.ServesExternalEtcds = false }},
 
-		"spec.credentialsRef of ExternalEtcd milvus: there is no Secret root": {etcd: withEndpoint("root")},
+		"spec.caRef of ExternalEtcd milvus: there is no Secret certs":          {etcd: withCA("certs")},
+		"spec.caRef of ExternalEtcd milvus: the key ca.crt of Secret identity": {etcd: withCA("identity")},
+		"spec.credentialsRef of ExternalEtcd milvus: there is no Secret root":  {etcd: withEndpoint("root")},
 		"spec.credentialsRef: there is no Secret own": {withEndpoint("root"), func(s externalShelf) {
 			patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"credentialsRef":{"name":"own"}}}`))
 			b := &v1alpha1.ExternalEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly"}}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
@@ -52,19 +53,39 @@ func (c *externalSubject) readEndpoints(ctx context.Context) error {
 			Steps: conditions.Run("To see why, run", shell.Command("quorate", "status", "externaletcd/"+key.Name, "-n", key.Namespace)),
 		})
 	default:
-		c.endpoints, c.secret = endpointsOf(e), cmp.Or(c.secret, e.Spec.CredentialsRef.Name)
+		c.endpoints, c.secret, c.caSecret = endpointsOf(e), cmp.Or(c.secret, e.Spec.CredentialsRef.Name), e.Spec.CARef.Name
 	}
 	return nil
 }
 
+// endpointsOf returns endpoints of one scheme. While TLS is turned on pod by pod, any one member can serve the backup, so it uses http
+// only as long as that is the only way to a healthy member.
 func endpointsOf(e *v1alpha1.ExternalEtcd) []v1alpha1.URL {
-	return slices.Sorted(slices.Values(e.Status.Endpoints))[:min(len(e.Status.Endpoints), maxEndpoints)]
+	var plain, secure []v1alpha1.URL
+	for _, url := range slices.Sorted(slices.Values(e.Status.Endpoints)) {
+		if strings.HasPrefix(string(url), "https://") {
+			secure = append(secure, url)
+		} else {
+			plain = append(plain, url)
+		}
+	}
+	isHealthy := func(url v1alpha1.URL) bool {
+		return slices.ContainsFunc(e.Status.Members, func(m v1alpha1.ExternalEtcdMember) bool {
+			return m.Healthy && strings.Contains(string(url), "://"+m.Pod+".")
+		})
+	}
+	chosen := secure
+	if len(secure) == 0 || !slices.ContainsFunc(secure, isHealthy) && slices.ContainsFunc(plain, isHealthy) {
+		chosen = plain
+	}
+	return chosen[:min(len(chosen), maxEndpoints)]
 }
 
 // hasChangedAccess spares the store a list for each write of an ExternalEtcd's status.
 func hasChangedAccess(e event.UpdateEvent) bool {
 	was, is := e.ObjectOld.(*v1alpha1.ExternalEtcd), e.ObjectNew.(*v1alpha1.ExternalEtcd)
-	return was.Spec.CredentialsRef != is.Spec.CredentialsRef || !slices.Equal(endpointsOf(was), endpointsOf(is))
+	return was.Spec.CredentialsRef != is.Spec.CredentialsRef || was.Spec.CARef != is.Spec.CARef ||
+		!slices.Equal(endpointsOf(was), endpointsOf(is))
 }
 
 func (r *Reconciler) backupsOfExternalEtcd(ctx context.Context, e client.Object) (out []reconcile.Request) {

@@ -4,19 +4,16 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/cert"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/backup/engine"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/base/plaintext"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/login"
 )
@@ -34,18 +31,15 @@ type Credentials struct {
 	isFromFlags bool
 	// hasDerivedEndpoints is set if an ExternalEtcd supplies the endpoints, so that no message may ask to change them.
 	hasDerivedEndpoints bool
-}
-
-// WithDerivedEndpoints returns the credentials for a backup whose endpoints an ExternalEtcd supplies.
-func (c Credentials) WithDerivedEndpoints() Credentials {
-	c.hasDerivedEndpoints = true
-	return c
+	// caSecret is the name in an ExternalEtcd's spec.caRef.
+	caSecret string
 }
 
 type certificates struct {
 	tls *tls.Config
 	// expiring is the client certificate or the CA, whichever expires first.
-	expiring *x509.Certificate
+	expiring     *x509.Certificate
+	isCAExpiring bool
 }
 
 // current returns usable certificates even if it reports that their files have become invalid.
@@ -56,19 +50,24 @@ func (c Credentials) current() (certificates, error) {
 	return c.certificates, nil
 }
 
-// Options returns the options for a connection to one URL.
+// Options returns the options for a connection to one URL. They have no TLS configuration for a URL with http.
 func (c Credentials) Options(url string) etcd.Options {
-	current, _ := c.current() // ExpiryProblem reports the error.
-	return etcd.Options{Endpoints: []string{url}, TLS: current.tls, Login: c.login}
+	o := etcd.Options{Endpoints: []string{url}, Login: c.login}
+	if isHTTPS(url) {
+		current, _ := c.current() // ExpiryProblem reports the error.
+		o.TLS = current.tls
+	}
+	return o
 }
 
 // settingNames are the parts of a message that differ between an ExternalEtcdBackup and the command.
-type settingNames struct{ endpoints, ca, pair, place, client, retrying string }
+type settingNames struct{ endpoints, ca, caPlace, pair, pairPlace, client, retrying string }
 
 var (
 	specNames = settingNames{
-		endpoints: "spec.endpoints", ca: "ca.crt", pair: "tls.crt and tls.key", place: " in the Secret of spec.credentialsRef",
-		client: "the manager", retrying: " " + engine.Retrying,
+		endpoints: "spec.endpoints", client: "the manager", retrying: " " + engine.Retrying,
+		ca: "ca.crt", caPlace: " in the Secret of spec.credentialsRef",
+		pair: "tls.crt and tls.key", pairPlace: " in the Secret of spec.credentialsRef",
 	}
 	flagNames = settingNames{endpoints: "--endpoints", ca: "--cacert", pair: "--cert and --key", client: "this machine"}
 )
@@ -77,7 +76,11 @@ func (c Credentials) names() settingNames {
 	if c.isFromFlags {
 		return flagNames
 	}
-	return specNames
+	names := specNames
+	if c.caSecret != "" {
+		names.caPlace = " in Secret " + c.caSecret
+	}
+	return names
 }
 
 // AccessDenied returns engine.AccessDenied, with the names of the settings that the credentials came from.
@@ -99,38 +102,9 @@ func usesTLS(endpoints []string, names settingNames) (bool, error) {
 	return hasTLS, nil
 }
 
-// trimText decodes a value, and removes the line break that echo appends.
-func trimText(text []byte) []byte { return []byte(strings.TrimRight(plaintext.Decode(text), "\r\n")) }
-
-// ParseCredentials reads the data of the Secret of spec.credentialsRef. secret is nil if the spec names none.
-func ParseCredentials(secret map[string][]byte, endpoints []string) (c Credentials, err error) {
-	hasTLS, err := usesTLS(endpoints, specNames)
-	if err != nil {
-		return c, err
-	}
-	value := func(key string) []byte { return trimText(secret[key]) }
-	ca, certificate, key := value(corev1.ServiceAccountRootCAKey), value(corev1.TLSCertKey), value(corev1.TLSPrivateKeyKey)
-	user, password := string(value(corev1.BasicAuthUsernameKey)), string(value(corev1.BasicAuthPasswordKey))
-	hasCertificates := len(ca)+len(certificate)+len(key) > 0
-	switch {
-	case hasCertificates && !hasTLS:
-		return c, errors.New("the Secret has certificates, but the endpoints do not begin with https://")
-	case user != "" || password != "":
-		if err := login.CheckPassword(password); err != nil {
-			return c, fmt.Errorf("the key password is invalid: %w", err)
-		}
-		c.login = login.ForUser(cmp.Or(user, login.User), password)
-	case secret != nil && !hasCertificates:
-		return c, errors.New("the Secret has none of the keys ca.crt, tls.crt, tls.key and password")
-	}
-	if hasTLS {
-		c.certificates, err = parseTLS(ca, certificate, key, specNames)
-	}
-	return c, err
-}
-
 func parseTLS(ca, certificate, key []byte, names settingNames) (certificates, error) {
 	var expiring *x509.Certificate
+	isCAExpiring := len(ca) > 0
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(ca) > 0 {
 		roots, err := cert.ParseCertsPEM(ca)
@@ -151,14 +125,14 @@ func parseTLS(ca, certificate, key []byte, names settingNames) (certificates, er
 		}
 		config.Certificates = []tls.Certificate{pair}
 		if expiring == nil || pair.Leaf.NotAfter.Before(expiring.NotAfter) {
-			expiring = pair.Leaf
+			expiring, isCAExpiring = pair.Leaf, false
 		}
 	}
-	return certificates{config, expiring}, nil
+	return certificates{config, expiring, isCAExpiring}, nil
 }
 
-// ExpiryProblem returns the problem of the condition CertificateExpiring, or zero. For credentials from flags, it ignores
-// secret, and also reports a renewal that cannot be loaded.
+// ExpiryProblem returns the problem of the condition CertificateExpiring, or zero. secret is the name in spec.credentialsRef.
+// For credentials from flags, it ignores secret, and also reports a renewal that cannot be loaded.
 func (c Credentials) ExpiryProblem(secret string, now time.Time) v1alpha1.Problem {
 	current, err := c.current()
 	if err != nil {
@@ -169,6 +143,9 @@ func (c Credentials) ExpiryProblem(secret string, now time.Time) v1alpha1.Proble
 	e := current.expiring
 	if e == nil || e.NotAfter.Sub(now) > min(certificateNotice, e.NotAfter.Sub(e.NotBefore)/4) {
 		return v1alpha1.Problem{}
+	}
+	if current.isCAExpiring {
+		secret = cmp.Or(c.caSecret, secret)
 	}
 	place, remedy := "Secret "+secret, "Renew the certificate, and update the Secret"
 	if c.isFromFlags {

@@ -124,9 +124,10 @@ func remedyFor(failure error, names settingNames) string {
 	case errors.Is(failure, errExpectsTLS):
 		return "Use https:// in " + names.endpoints + "."
 	case errors.Is(failure, errUntrustedServer):
-		return "Set " + names.ca + names.place + " to etcd's CA, and check that the server's certificate names this host and has not expired."
+		return "Set " + names.ca + names.caPlace + " to etcd's CA, and check that the server's certificate names this host and has not expired."
 	case errors.Is(failure, errMissingCertificate), errors.Is(failure, errRejectedCertificate):
-		return "Set " + names.pair + names.place + " to a valid client certificate from etcd's CA, which is usually not the CA of Kubernetes."
+		return "Set " + names.pair + names.pairPlace +
+			" to a valid client certificate from etcd's CA, which is usually not the CA of Kubernetes."
 	}
 	return "Check that etcd has a quorum, that " + names.client + " can reach " + names.endpoints +
 		", and that the scheme and the port are right." + names.retrying
