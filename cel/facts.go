@@ -14,6 +14,7 @@ import (
 	"k8s.io/apiserver/pkg/cel/lazy"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/members"
 )
 
 // Facts describe the etcd cluster that an object belongs to, as the controller last reported it.
@@ -108,9 +109,6 @@ var (
 
 var errNoMembers = errors.New("an ExternalEtcdBackup without spec.externalEtcdRef does not report the health of the members")
 
-// maxMembersAge is how long the members in an ExternalEtcd's status are believed, as in rules/components/members.yaml.
-const maxMembersAge = time.Minute
-
 // subject is the Etcd, the TalosCluster, the ExternalEtcd or the ExternalEtcdBackup that a request is about.
 type subject struct {
 	family
@@ -181,9 +179,9 @@ func (s subject) countVoters(f *Facts) error {
 		return errNoMembers
 	}
 	cluster, err := s.clusterObject()
-	members, _ := fieldAt(cluster, "status", "members").([]any)
+	listed, _ := fieldAt(cluster, "status", "members").([]any)
 	isConfirmed := s.family != externalFamily || hasConfirmedMembers(cluster, s.request.Now)
-	for _, m := range members {
+	for _, m := range listed {
 		if textAt(m, "role") != "voter" {
 			continue
 		}
@@ -197,7 +195,7 @@ func (s subject) countVoters(f *Facts) error {
 
 func hasConfirmedMembers(externalEtcd any, now time.Time) bool {
 	checked, err := time.Parse(time.RFC3339, textAt(externalEtcd, "status", "membersCheckedAt"))
-	return err == nil && now.Sub(checked).Abs() < maxMembersAge
+	return err == nil && members.IsCurrent(checked, now)
 }
 
 func (s subject) findOperations(f *Facts) error {

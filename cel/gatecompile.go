@@ -58,8 +58,10 @@ var (
 	policyMessageEnv = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv() })
 	liveNameEnv      = sync.OnceValues(func() (*celgo.Env, error) { return newGateEnv(celgo.Variable(etcdNameVar, celgo.StringType)) })
 	userRuleEnv      = sync.OnceValues(func() (*celgo.Env, error) { return newWebhookEnv() })
-	// Only a request for an Etcd's components has reservations, and no AdmissionRule applies to one.
-	webhookEnv = sync.OnceValues(func() (*celgo.Env, error) { return newWebhookEnv(reservationsVariable) })
+	// Only a request for an Etcd's components has members and reservations, and no AdmissionRule applies to one.
+	webhookEnv = sync.OnceValues(func() (*celgo.Env, error) {
+		return newWebhookEnv(reservationsVariable, celgo.Variable(ClusterVar, celgo.DynType))
+	})
 
 	authorizerVariable = celgo.Variable(admissioncel.AuthorizerVarName, library.AuthorizerType)
 )

@@ -163,7 +163,7 @@ type gateVars struct {
 	request *Request
 	kind    schema.GroupVersionKind
 
-	admission, authorizer, facts ref.Val
+	admission, authorizer, facts, cluster ref.Val
 	// ahead has the live variables of the engine's own rules, if those were given or have been read.
 	ahead map[string]any
 	// values outlast a rule only for the next one with shared variables.
@@ -239,6 +239,8 @@ func (a *gateActivation) ResolveName(name string) (any, bool) {
 			a.facts = lazyFacts(a.request)
 		}
 		return a.facts, true
+	case ClusterVar:
+		return a.clusterValue(), true
 	case ReservationsVar:
 		return reservationsValue(a.request.Reservations), true
 	case etcdNameVar:

@@ -5,6 +5,8 @@ import (
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
+
+	"github.com/quorate/quorate/guard/members"
 )
 
 // Request is what is judged: an admission request whose objects are decoded.
@@ -45,6 +47,8 @@ type Request struct {
 	Live            map[string]any
 	Facts           *Facts
 	NamespaceLabels map[string]string
+	// Members is the result of Engine.ReadMembers, or nil.
+	Members *members.State
 }
 
 // Outcome is a verdict's value. There are three: a rule that fails to evaluate

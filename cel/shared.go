@@ -1,12 +1,9 @@
 package cel
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"reflect"
 	"slices"
 	"sync"
 
@@ -43,10 +40,11 @@ func loadShared(fsys fs.FS, file string) (*Shared, error) {
 	return s, yamlfile.DecodeStrict(file, data, s)
 }
 
-// addTo leaves a rule alone that reads no shared variable, because the live reads would bind it to the webhook.
+// addTo leaves a rule alone that reads neither a shared variable nor cluster, because the live reads would bind it to the webhook.
 func (s *Shared) addTo(r *Rule) error {
 	merged := Rule{Variables: slices.Concat(s.Variables, r.Variables)}
-	if used := merged.VariablesOf(r.Expression, r.MessageExpression); len(used) == 0 || !slices.Contains(s.Variables, used[0]) {
+	used := merged.VariablesOf(r.Expression, r.MessageExpression)
+	if (len(used) == 0 || !slices.Contains(s.Variables, used[0])) && !r.Mentions(ClusterVar) {
 		return nil
 	}
 	if len(r.Live) > 0 || r.Path != "" {
@@ -87,37 +85,4 @@ func (r *Rule) compiledShared(env *celgo.Env) ([]*gateVariable, error) {
 		compiled = append(compiled, new(*original[i]))
 	}
 	return compiled, nil
-}
-
-// ErrNoVariable says that the rules for a request do not share a variable.
-var ErrNoVariable = errors.New("the rules share no such variable")
-
-// ReadShared evaluates a variable that the rules for a request share, and stores its value in what into points to.
-func (e *Engine) ReadShared(ctx context.Context, r *Request, name string, into any) error {
-	rules, wanted := e.resources[r.Resource], Variable{Name: name}.Reference()
-	if rules == nil {
-		return fmt.Errorf("read %s: %w", wanted, ErrNoVariable)
-	}
-	for _, g := range rules.gates {
-		i := slices.IndexFunc(g.variables[:g.rule.SharedCount()], func(v *gateVariable) bool { return v.reference == wanted })
-		if i < 0 || !g.applies(r) {
-			continue
-		}
-		vars, err := e.newVars(r)
-		if err != nil {
-			return err
-		}
-		if unread := vars.readAhead(rules.gates); unread != nil {
-			return unread
-		}
-		scope := vars.withVariables(ctx, vars.at(g), g, newBudget())
-		target := reflect.ValueOf(into).Elem()
-		value, err := scope.evaluate(g.variables[i]).ConvertToNative(target.Type())
-		if err != nil {
-			return fmt.Errorf("read %s: %w", wanted, err)
-		}
-		target.Set(reflect.ValueOf(value))
-		return nil
-	}
-	return fmt.Errorf("read %s: %w", wanted, ErrNoVariable)
 }

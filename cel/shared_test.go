@@ -1,7 +1,6 @@
 package cel_test
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -33,13 +32,6 @@ func TestSharedVariables(t *testing.T) {
 	r.Live = map[string]any{"pods": []any{map[string]any{"name": "x"}, map[string]any{"name": "y"}}}
 	if v := e.Judge(t.Context(), r); v.Outcome != cel.Deny || len(v.Findings) != 2 {
 		t.Errorf("got %+v, want a denial by both rules", v)
-	}
-	var names []string
-	if err := e.ReadShared(t.Context(), r, "names", &names); err != nil || strings.Join(names, " ") != "x y" {
-		t.Errorf("got the names %q and the error %v", names, err)
-	}
-	if err := e.ReadShared(t.Context(), r, "limit", new(int)); !errors.Is(err, cel.ErrNoVariable) {
-		t.Errorf("got the error %v for a rule's own variable", err)
 	}
 
 	// The first rule must not lend its values to one whose shared variable was changed.

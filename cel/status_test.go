@@ -39,6 +39,13 @@ func TestDenyRulesReadOnlyProtectedStatus(t *testing.T) {
 		}
 	}
 	for _, crd := range crds {
+		// guard/members may read any part of these.
+		if resource := crd.Spec.Names.Plural; resource == "etcds" || resource == "externaletcds" {
+			for field := range crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties {
+				part := statusPart{resource: resource, field: field}
+				readers[part] = append(readers[part], cel.ClusterVar)
+			}
+		}
 		for _, field := range statusFieldsOfFacts(t) {
 			if _, exists := crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties[field]; exists {
 				part := statusPart{resource: crd.Spec.Names.Plural, field: field}
@@ -49,7 +56,7 @@ func TestDenyRulesReadOnlyProtectedStatus(t *testing.T) {
 
 	// These show that the search follows oldSelf, live objects, variables, the items of live lists, and facts.
 	for _, part := range []statusPart{
-		{"etcds", "conditions", "ScaleOperationInProgress"}, {"etcds", "disks", ""}, {"v1/pods", "containerStatuses", ""},
+		{"etcds", "conditions", "ScaleOperationInProgress"}, {"externaletcds", "pods", ""},
 		{"talosmachines", "conditions", "Removal"}, {"etcdbackups", "snapshots", ""},
 	} {
 		if readers[part] == nil {

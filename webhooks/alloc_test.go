@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/guard/members"
 )
 
 // nowhere is a response that costs nothing, so that only the gate is measured.
@@ -78,4 +79,4 @@ func BenchmarkHandler(b *testing.B) {
 	}
 }
 
-func (free) ReadShared(context.Context, *cel.Request, string, any) error { return cel.ErrNoVariable }
+func (free) ReadMembers(*cel.Request) (*members.State, error) { return &members.State{}, nil }

@@ -80,7 +80,7 @@ func (g *Gate) externalEtcdsOnNode(ctx context.Context, node string) (all []affe
 	return all, err
 }
 
-// readExternal returns the variable live of cel/rules/components/members.yaml. It reads the PVCs by name, because one that was created
+// readExternal returns the variable live of cel/rules/components/shared.yaml. It reads the PVCs by name, because one that was created
 // by hand, as for a restore, lacks the StatefulSet's labels.
 func readExternal(from cel.ClusterReader, b budget, a affected) (map[string]any, error) {
 	e := a.external

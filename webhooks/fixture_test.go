@@ -17,6 +17,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/guard/members"
 )
 
 const controller = "system:serviceaccount:quorate-system:quorate-controller"
@@ -176,4 +177,4 @@ func (f *fixture) post(t testing.TB, body string) *httptest.ResponseRecorder {
 	return w
 }
 
-func (*judge) ReadShared(context.Context, *cel.Request, string, any) error { return cel.ErrNoVariable }
+func (*judge) ReadMembers(*cel.Request) (*members.State, error) { return &members.State{}, nil }

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/guard/members"
 )
 
 // strict is a judge that allows what is well formed, and remembers whether it
@@ -201,4 +202,4 @@ func TestFaultOf(t *testing.T) {
 	}
 }
 
-func (*strict) ReadShared(context.Context, *cel.Request, string, any) error { return cel.ErrNoVariable }
+func (*strict) ReadMembers(*cel.Request) (*members.State, error) { return &members.State{}, nil }

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/internal/admission/live"
 	"github.com/quorate/quorate/internal/reservation"
 )
@@ -24,8 +25,8 @@ import (
 type Judge interface {
 	// Judge gives the verdict of the built-in rules and the AdmissionRules.
 	Judge(ctx context.Context, r *cel.Request) cel.Verdict
-	// ReadShared evaluates a variable that the rules for a request share.
-	ReadShared(ctx context.Context, r *cel.Request, name string, into any) error
+	// ReadMembers reads the objects on which the built-in rules judge a disruption.
+	ReadMembers(r *cel.Request) (*members.State, error)
 }
 
 // Options are what a Gate is made of. All but UserRules, Pods, Namespaces, Reservations, Events, Budget and Log are required.

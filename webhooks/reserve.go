@@ -7,11 +7,11 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/reservation"
@@ -22,13 +22,6 @@ const (
 	maxAttempts = 20
 	// writeGrace lets the second write of a reservation follow the first at the end of the budget.
 	writeGrace = 500 * time.Millisecond
-)
-
-// The variables of cel/rules/components/members.yaml that a reservation is made from.
-const (
-	etcdUIDVariable     = "etcdUID"
-	presentVariable     = "presentUIDs"
-	disruptionsVariable = "disruptions"
 )
 
 // disruptionReview is a request that could disrupt members.
@@ -172,15 +165,15 @@ func (d disruptionReview) judgeFor(ctx context.Context, etcd affected) (_ cel.Ve
 		}
 	}
 	if reserves {
-		if c.present, err = d.presentObjects(ctx, r); err != nil {
+		if r.Members, err = d.readMembers(r); err != nil {
 			return cel.Verdict{}, c, d.withOverride(err)
 		}
-		r.Now = d.now() // The reads have taken time.
+		c.present, r.Now = r.Members.Present(), d.now() // The reads have taken time.
 		c.at, r.Reservations = r.Now, c.record.Open(c.present, r.Now)
 	}
 	verdict, err := d.judged(ctx, d.budget, r, reader)
 	if reserves && verdict.Outcome == cel.Allow {
-		err = d.addWanted(ctx, r, &c)
+		d.addWanted(r, &c)
 	}
 	return verdict, c, d.withOverride(err)
 }
@@ -194,30 +187,20 @@ func (d disruptionReview) withOverride(err error) error {
 	return err
 }
 
-func (d disruptionReview) presentObjects(ctx context.Context, r *cel.Request) (reservation.Present, error) {
-	var uids []string
-	err := d.judge.ReadShared(ctx, r, presentVariable, &uids)
+func (d disruptionReview) readMembers(r *cel.Request) (*members.State, error) {
+	state, err := d.judge.ReadMembers(r)
 	if failed, ok := errors.AsType[*cel.UnreadError](err); ok {
 		return nil, unread(d.budget, failed.Causes)
 	}
-	present := reservation.Present{}
-	for _, uid := range uids {
-		present[types.UID(uid)] = true
-	}
-	return present, err
+	return state, err
 }
 
 // addWanted completes a claim with what the request has to reserve.
-func (d disruptionReview) addWanted(ctx context.Context, r *cel.Request, c *claim) error {
-	var disruptions []map[string]string
-	if err := d.judge.ReadShared(ctx, r, disruptionsVariable, &disruptions); err != nil || len(disruptions) == 0 {
-		return err
+func (d disruptionReview) addWanted(r *cel.Request, c *claim) {
+	for _, one := range r.MembersAt().Disruptions() {
+		c.wanted = append(c.wanted, reservation.Entry{Member: one.Member, Action: d.action, UID: one.UID})
 	}
-	for _, one := range disruptions {
-		c.wanted = append(c.wanted, reservation.Entry{Member: one["member"], Action: d.action, UID: types.UID(one["uid"])})
+	if etcd := r.Members.Etcd; etcd != nil {
+		c.etcd.SetUID(etcd.UID)
 	}
-	var uid string
-	err := d.judge.ReadShared(ctx, r, etcdUIDVariable, &uid)
-	c.etcd.SetUID(types.UID(uid))
-	return err
 }

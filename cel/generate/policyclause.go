@@ -94,7 +94,7 @@ func policyProblem(r *cel.Rule) error {
 		return fmt.Errorf("subresource scale: %w", ErrNotForPolicy)
 	}
 	for _, expression := range []string{r.Expression, r.MessageExpression} {
-		for _, name := range []string{expr.Live, cel.FactsVar, cel.NowVar, cel.ReservationsVar} {
+		for _, name := range []string{expr.Live, cel.FactsVar, cel.NowVar, cel.ReservationsVar, cel.ClusterVar} {
 			if expr.MentionsFree(r.UsesOf(expression), name) {
 				return fmt.Errorf("variable %s: %w", name, ErrNotForPolicy)
 			}

@@ -6,39 +6,39 @@ operations: [DELETE]
 variables:
 # The status of an ExternalEtcd cannot prove that, because a member that is down may be unmatched.
 - name: isNoVoter
-  expression: '!variables.isExternal && variables.voters != [] && variables.targetVoters == []'
+  expression: '!cluster.isExternal && cluster.voters > 0 && !variables.targets.exists(m, m.votes)'
 # An Etcd of one or two members can never spare a voter, so there it is enough that all others are available.
 - name: canRestart
   expression: |
-    (variables.isExternal ? variables.canNeverSpareVoter : variables.replicas <= 2)
-    ? variables.available == variables.voterCount - variables.targetVoters.size()
+    (cluster.isExternal ? cluster.isTooSmall : cluster.replicas <= 2)
+    ? size(variables.remaining) == cluster.voters - size(variables.targets.filter(m, m.votes))
     : variables.keepsQuorum && variables.keepsOwnMajority
 - name: looksDown
-  expression: '!variables.risksData && !variables.targetNames.exists(name, name in variables.readyNames + variables.connectingNames)'
+  expression: '!cluster.risksData && !variables.targets.exists(m, m.looksReady)'
 - name: externalCause
   expression: |
-    variables.isUnknown ? 'could lose data, because it has no quorum or its members are unknown'
-    : variables.risksData ? 'could lose data, because its other voters do not form a quorum without this member'
+    cluster.isBlind ? 'could lose data, because it has no quorum or its members are unknown'
+    : cluster.risksData ? 'could lose data, because its other voters do not form a quorum without this member'
     : 'would lose its quorum, because other voters are unhealthy, starting or being deleted'
 - name: externalMessage
   expression: |
     '%s is refused: %s %s.%s Wait until the ExternalEtcd is Ready, and disrupt one member at a time.'.format([
       variables.refusedRequest, variables.etcdInMessage, variables.externalCause,
-      variables.risksData && !variables.isForVolume ? ' The data of this pod would not outlast it.' : ''])
+      cluster.risksData && oldSelf.kind == 'Pod' ? ' The data of this pod would not outlast it.' : ''])
     + variables.reservationsOfOthers + variables.override + ' (member-needed)'
 expression: |
-  !variables.hasCluster
+  !cluster.isGuarded
   || variables.isNoVoter
-  || (variables.risksData ? variables.keepsQuorum : variables.disrupted == [] || variables.canRestart)
+  || (cluster.risksData ? variables.keepsQuorum : !variables.disruptsMember || variables.canRestart)
 message: >-
   Deleting this pod or volume is refused: the Etcd would lose quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
 messageExpression: |
-  variables.isExternal ? variables.externalMessage :
-  (variables.isForVolume
+  cluster.isExternal ? variables.externalMessage :
+  (oldSelf.kind != 'Pod'
     ? '%s is refused: %s could lose data, because its other voters do not form a quorum without this member. You can replace one PVC at a time in a Ready Etcd with three or more members. To delete all data, delete the Etcd first.'
-    : oldSelf.metadata.name in variables.deletedPVCNames
+    : live.pvcs.exists(c, c.metadata.name == 'data-' + oldSelf.metadata.name && has(c.metadata.deletionTimestamp))
     ? '%s is refused: its Terminating PVC would be deleted with it, and %s still needs that data. See the status of the Etcd for the next step.'
-    : variables.risksData
+    : cluster.risksData
     ? '%s is refused: its PersistentVolume was deleted and could not be mounted again, and %s still needs that data. See the status of the Etcd for the next step.'
     : '%s is refused: %s would lose its quorum, because other voters are unhealthy or being deleted. Wait until the Etcd is Ready, and delete one pod at a time. To stop all members, set spec.replicas of the Etcd to 0.'
   ).format([variables.refusedRequest, variables.etcdInMessage])

@@ -3,13 +3,13 @@ doc: While members join, the quorum that a deletion has to leave includes the ne
 resources: [v1/pods, v1/persistentvolumeclaims, v1/persistentvolumes]
 operations: [DELETE]
 expression: |
-  !variables.hasCluster || variables.keepsLargerQuorum
+  !cluster.isGuarded || variables.keepsLargerQuorum
 message: >-
   Deleting this pod or volume is refused: a new member may vote already, and the larger cluster would lose its quorum.
   Wait until the Etcd is Ready, and delete one member at a time. (new-voter-needed)
 messageExpression: |
   '%s is refused: %s may vote already, and %s would lose the quorum of the larger cluster.'.format([
-    variables.refusedRequest, variables.newNames.join(' and '), variables.etcdInMessage])
+    variables.refusedRequest, variables.newVoters.map(m, m.name).join(' and '), variables.etcdInMessage])
   + ' Wait until the Etcd is Ready, and delete one member at a time.'
   + variables.reservationsOfOthers + ' (new-voter-needed)'
 reason: FieldValueForbidden

@@ -3,7 +3,7 @@ doc: While an Etcd's members have different data, a Node's deletion or a NoExecu
 resource: v1/nodes
 operations: [UPDATE, DELETE]
 expression: |
-  !variables.isDisputed || !variables.risksOnlyGoodCopy || variables.isQuorumLost
+  !cluster.members.exists(m, m.risksOnlyGoodCopy) || cluster.isQuorumLost
 message: >-
   Deleting or tainting this Node is refused: the members of an Etcd have different data, and one on this Node may have the only good copy. Choose the data to keep with a command from the status of the Etcd. (node-has-only-good-copy)
 messageExpression: |

@@ -6,11 +6,12 @@ operations: [UPDATE, DELETE]
 variables:
 - name: keepsListedQuorum
   expression: |
-    !variables.disrupted.exists(m, has(m.voter))
-    || variables.keepsQuorum && (variables.replicas <= 2 || variables.keepsOwnMajority)
+    !cluster.members.exists(m, m.isDisrupted && m.votes)
+    || variables.keepsQuorum && (cluster.replicas <= 2 || variables.keepsOwnMajority)
 # Once the request is admitted, Kubernetes deletes the pods without asking the webhook or the PDB.
+# Whoever repairs a lost quorum has to get rid of Nodes, and one or two members must not pin theirs for ever.
 expression: |
-  !variables.hasCluster || !variables.holdsNodes || variables.keepsListedQuorum && variables.keepsLargerQuorum
+  !cluster.isGuarded || cluster.isQuorumLost || cluster.isTooSmall || variables.keepsListedQuorum && variables.keepsLargerQuorum
 message: >-
   Deleting or tainting this Node is refused: an Etcd would lose its quorum. Wait until the Etcd is Ready, and drain one node at a time. To go ahead anyway, annotate the Node with quorate.dev/skip-protection=true. (node-needed)
 messageExpression: |

@@ -5,14 +5,14 @@ protects: [etcds, externaletcds]
 operations: [UPDATE, DELETE]
 action: warn
 expression: |
-  !variables.hasCluster || !variables.canNeverSpareVoter || variables.disrupted == []
+  !cluster.isGuarded || !cluster.isTooSmall || !variables.disruptsMember
 message: >-
   An Etcd on this Node cannot spare a member, and is unavailable until its pod runs again. (node-stops-small-etcd)
 messageExpression: |
   'Kubernetes will stop %s. %s cannot spare a member, and is unavailable until all its pods run again.'.format([
     variables.targetNames.join(' and '), variables.etcdInMessage])
-  + (!variables.risksData ? ''
-    : variables.isEphemeral ? ' It has no persistent volume, so the member will lose its data.'
+  + (!cluster.risksData ? ''
+    : live.external.?status.?statefulSet.?ephemeral.orValue(false) ? ' It has no persistent volume, so the member will lose its data.'
     : ' Its volume was deleted, so the member may not start again. See the status of the %s.'.format([variables.etcdKind]))
   + ' (node-stops-small-etcd)'
 reason: FieldValueInvalid

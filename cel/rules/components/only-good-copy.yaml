@@ -3,7 +3,7 @@ doc: While the members have different data, the serving pod and the volume of a 
 resources: [v1/pods, v1/persistentvolumeclaims, v1/persistentvolumes]
 operations: [DELETE]
 expression: |
-  !variables.isDisputed || !variables.risksOnlyGoodCopy
+  !cluster.members.exists(m, m.risksOnlyGoodCopy)
 message: >-
   Deleting this pod or PVC is refused: the members have different data, and this one may have the only good copy. Choose the data to keep with a command from the status of the Etcd. (only-good-copy)
 messageExpression: |

@@ -10,7 +10,7 @@ variables:
     + live.statefulSet.?spec.?selector.?matchLabels.orValue({}).map(key, key)
     + live.statefulSet.?spec.?selector.?matchExpressions.orValue([]).map(e, e.key)
 expression: |
-  !variables.hasCluster || variables.selectingKeys.all(key, self.metadata.?labels[?key] == oldSelf.metadata.?labels[?key])
+  !cluster.isGuarded || variables.selectingKeys.all(key, self.metadata.?labels[?key] == oldSelf.metadata.?labels[?key])
 message: >-
   Changing a label by which the StatefulSet selects this pod is refused: the other etcd members could no longer find it, and it would
   no longer be protected. To go ahead anyway, annotate the pod with quorate.dev/skip-protection=true. (pod-stays-selected)

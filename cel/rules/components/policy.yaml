@@ -3,7 +3,7 @@
 group: quorate.dev
 crds: [../../../manifests/crd/*.yaml]
 controller: system:serviceaccount:quorate-system:quorate-controller
-shared: members.yaml
+shared: shared.yaml
 # The API server evaluates all of this itself, so it holds while the manager is down.
 # An ExternalEtcd's objects have no labels of ours. They are matched by name, with the same conditions.
 match:

@@ -5,12 +5,12 @@ protects: [externaletcds]
 operations: [DELETE]
 action: warn
 expression: |
-  !variables.hasCluster || !variables.isUnknown && (!variables.canNeverSpareVoter || variables.disrupted == [])
+  !cluster.isGuarded || !cluster.isBlind && (!cluster.isTooSmall || !variables.disruptsMember)
 message: >-
   The etcd of this pod may be unavailable until the pod runs again. (restart-stops-etcd)
 messageExpression: |
   variables.etcdInMessage
-  + (variables.isUnknown
+  + (cluster.isBlind
     ? ' has no quorum, or its members are unknown, so this restart was not checked.'
     : ' cannot spare a member, and is unavailable until all its pods run again.')
   + ' (restart-stops-etcd)'

@@ -6,30 +6,30 @@ subresources: ['', scale]
 operations: [UPDATE]
 variables:
 - name: losesData
-  expression: variables.deletesPVCs || variables.risksData
+  expression: self.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled == optional.of('Delete') || cluster.risksData
 # A status that is older than a scale-out may lack its voters.
 - name: stopsNoVoter
   expression: |
-    !variables.isUnknown && !variables.losesData && variables.targetVoters == []
+    !cluster.isBlind && !variables.losesData && !variables.targets.exists(m, m.votes)
     && live.external.status.statefulSet.replicas == oldSelf.spec.replicas
 # Unknown members are not enough, because a missing password leaves those of a healthy cluster unknown too.
 - name: hasLostQuorum
   expression: |
     live.external.status.?conditions.orValue([]).exists(c, c.type == 'Quorate' && c.status == 'False')
-    || variables.readyNames.size() + variables.foreignVoters.size() <= variables.voterCount / 2
+    || size(cluster.members.filter(m, m.looksReady || m.isForeign)) <= cluster.voters / 2
 # A broken cluster is restarted or restored from zero replicas.
 - name: stopsBrokenCluster
-  expression: variables.isUnknown && variables.hasLostQuorum && self.spec.replicas == 0 && !variables.losesData
+  expression: cluster.isBlind && variables.hasLostQuorum && self.spec.replicas == 0 && !variables.losesData
 expression: |
-  !variables.hasCluster || variables.targets == [] || variables.stopsNoVoter || variables.keepsQuorum || variables.stopsBrokenCluster
+  !cluster.isGuarded || variables.targets == [] || variables.stopsNoVoter || variables.keepsQuorum || variables.stopsBrokenCluster
 message: >-
   Scaling down this StatefulSet is refused: its etcd would lose quorum or data. Remove one member at a time, or annotate the
   StatefulSet with quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
 messageExpression: |
   'Scaling StatefulSet %s to %d is refused: '.format([oldSelf.metadata.name, self.spec.replicas])
-  + (!variables.isUnknown
+  + (!cluster.isBlind
     ? '%s would keep %d of %d voters, and needs %d for its quorum. Wait until it is Ready, and remove fewer members at a time.'.format([
-      variables.etcdInMessage, variables.available, variables.voterCount, variables.voterCount / 2 + 1])
+      variables.etcdInMessage, size(variables.remaining), cluster.voters, cluster.voters / 2 + 1])
     : variables.etcdInMessage + ' does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay.')
   + (variables.losesData ? ' The data of the stopped members would be deleted.' : '')
   + variables.reservationsOfOthers

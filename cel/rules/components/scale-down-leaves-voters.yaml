@@ -6,12 +6,12 @@ subresources: ['', scale]
 operations: [UPDATE]
 action: warn
 expression: |
-  self.spec.replicas == 0 || variables.targetVoters == []
+  self.spec.replicas == 0 || !variables.targets.exists(m, m.votes)
 message: >-
   Unless the chart removes the stopped members from etcd, run etcdctl member remove for each. (scale-down-leaves-voters)
 messageExpression: |
   'The stopped members still count as voters, which can hold up restarts and drains. Unless the chart removes them from etcd, run: '
-  + variables.targetVoters.map(m, 'etcdctl member remove ' + m.voter.id).join('; ') + ' (scale-down-leaves-voters)'
+  + variables.targets.filter(m, m.votes).map(m, 'etcdctl member remove ' + m.id).join('; ') + ' (scale-down-leaves-voters)'
 reason: FieldValueInvalid
 fieldPath: .spec.replicas
 layers: [webhook]
