@@ -86,7 +86,7 @@ func read(spec *corev1.PodSpec, namespace, name string) (best Start) {
 		}
 	}
 	if _, ok := best.Settings["config-file"]; ok { // With a file, etcd ignores its flags and variables.
-		best.Settings, best.hasHidden = nil, true
+		best.Settings, best.Launcher = nil, Script
 	}
 	return best
 }

@@ -39,6 +39,13 @@ var titles = map[string]string{
 	v1alpha1.ConditionMembersUnmatched:    "has members without a pod",
 	v1alpha1.ConditionConcurrentHistory:   "shares its prefix with another cluster",
 
+	v1alpha1.ConditionClusterSplit:       "has split",
+	v1alpha1.ConditionMemberNeedsRepair:  "has a member that needs a repair",
+	v1alpha1.ConditionPodCannotStart:     "has a pod that cannot start",
+	v1alpha1.ConditionRolloutStalled:     "has a stalled rolling update",
+	v1alpha1.ConditionServiceUnavailable: "has a Service that reaches no pod",
+	v1alpha1.ConditionVotersShareNode:    "depends on one node",
+
 	v1alpha1.ConditionPaused:            "is paused",
 	v1alpha1.ConditionVolumeSpaceLow:    "is low on volume space",
 	v1alpha1.ConditionMemberDisrupted:   "had a member disrupted",

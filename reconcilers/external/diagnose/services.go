@@ -1,0 +1,91 @@
+package diagnose
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/guard/startup"
+	"github.com/quorate/quorate/internal/base/conditions"
+)
+
+// ServiceNames returns the Services that should lead to a StatefulSet's pods. The required ones are known to be needed. The others are
+// the names that charts give to the clients' Service.
+func ServiceNames(e *v1alpha1.ExternalEtcd, set *appsv1.StatefulSet) (all, required []string) {
+	for _, dependency := range e.Status.StatefulSet.Dependencies {
+		if name, ok := strings.CutPrefix(dependency, "services/"); ok {
+			required = append(required, name)
+		}
+	}
+	advertised := startup.OfTemplate(set, set.Name+"-0").Settings["advertise-client-urls"].Value
+	for _, text := range strings.SplitN(advertised, ",", 4) {
+		if u, err := url.Parse(text); err == nil {
+			if parts := strings.Split(u.Hostname(), "."); len(parts) > 2 && parts[1] == set.Namespace && parts[2] == "svc" {
+				required = append(required, parts[0])
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(required, []string{set.Name, set.Name + "-client"})))), required
+}
+
+// Selects reports whether a Service selects a pod.
+func Selects(service *corev1.Service, pod *corev1.Pod) bool {
+	return len(service.Spec.Selector) > 0 && labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
+}
+
+// Service is about a Service through which clients reach no pod.
+func (o *Observed) Service() v1alpha1.Problem {
+	pods := o.wantedPods()
+	if len(pods) == 0 {
+		return v1alpha1.Problem{}
+	}
+	const risk = "Nothing that connects through it reaches etcd."
+	_, required := ServiceNames(o.Object, o.Set)
+	for _, name := range required {
+		if !slices.ContainsFunc(o.Services, func(s *corev1.Service) bool { return s.Name == name }) {
+			return v1alpha1.Problem{Cause: "Service " + name + " does not exist.", Risk: risk, Steps: o.reinstall()}
+		}
+	}
+	for _, service := range o.Services {
+		selected := filter(pods, func(pod *corev1.Pod) bool { return Selects(service, pod) })
+		p := v1alpha1.Problem{Cause: "Service " + service.Name + " has no endpoints", Risk: risk}
+		switch {
+		case len(service.Spec.Selector) == 0 || slices.Contains(o.ServedByOthers, service.Name):
+		case len(selected) == 0:
+			patch := []object{{"op": "replace", "path": "/spec/selector", "value": o.Set.Spec.Template.Labels}}
+			if selector := o.Set.Spec.Selector; len(selector.MatchExpressions) == 0 {
+				patch[0]["value"] = selector.MatchLabels
+			}
+			p.Detail = "its selector matches none of the pods"
+			p.Steps = run("If it is meant for this etcd, select the pods",
+				o.kubectl("patch", "service/"+service.Name, "--type=json", "-p", toJSON(patch)))
+			return p
+		case !service.Spec.PublishNotReadyAddresses && o.HasMemberList && len(o.Alarms) == 0 && !slices.ContainsFunc(selected, o.mayBeReady):
+			p.Detail = "etcd has a quorum, but no pod is ready"
+			p.Steps = run("Find out which probe fails", o.kubectl("describe", "pod/"+selected[0].Name))
+			return p
+		}
+	}
+	return v1alpha1.Problem{}
+}
+
+func (o *Observed) mayBeReady(pod *corev1.Pod) bool {
+	return conditions.IsPodReady(pod) || !o.hasLasted(readinessChangedAt(pod), startTimeout)
+}
+
+// reinstall returns the step that creates the missing objects of the chart again.
+func (o *Observed) reinstall() steps {
+	release, namespace := o.Set.Annotations["meta.helm.sh/release-name"], o.Set.Annotations["meta.helm.sh/release-namespace"]
+	if release == "" || namespace == "" {
+		return do("Apply the manifests of this etcd again")
+	}
+	history := shell.Command("helm", "history", "-n", namespace, release, "--max=1") + ` | awk 'NR == 2 {print $1}'`
+	return run("Roll the release back to its own last revision",
+		shell.Command("helm", "rollback", "-n", namespace, release)+` "$(`+history+`)"`)
+}
