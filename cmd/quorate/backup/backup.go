@@ -116,12 +116,12 @@ func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Back
 		return o.getAny(ctx, namespace, arg)
 	}
 	var b v1alpha1.Backup
-	switch strings.TrimSuffix(strings.ToLower(kind), "."+v1alpha1.Group) {
-	case "etcdbackup", "etcdbackups", "qeb":
+	switch cli.ParseKind(kind, "EtcdBackup", "TalosEtcdBackup", "ExternalEtcdBackup") {
+	case "EtcdBackup":
 		b = &v1alpha1.EtcdBackup{}
-	case "talosetcdbackup", "talosetcdbackups", "teb":
+	case "TalosEtcdBackup":
 		b = &v1alpha1.TalosEtcdBackup{}
-	case "externaletcdbackup", "externaletcdbackups", "xeb":
+	case "ExternalEtcdBackup":
 		b = &v1alpha1.ExternalEtcdBackup{}
 	default:
 		return nil, cli.UsageError(fmt.Errorf("%q: expected NAME, etcdbackup/NAME, externaletcdbackup/NAME or talosetcdbackup/NAME; use -n for the namespace", arg))

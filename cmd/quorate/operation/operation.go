@@ -2,6 +2,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,13 +81,8 @@ func (o *options) connect() (namespace string, err error) {
 // subject is an object that a command line names.
 type subject struct{ kind, name string }
 
-// subjectKinds are the kinds that can be held, by what people call them.
-var subjectKinds = map[string]string{
-	"talosoperation": "TalosOperation", "talosoperations": "TalosOperation", "top": "TalosOperation", "operation": "TalosOperation",
-	"talosmachine": "TalosMachine", "talosmachines": "TalosMachine", "tm": "TalosMachine", "machine": "TalosMachine",
-	"etcdoperation": "EtcdOperation", "etcdoperations": "EtcdOperation", "qeo": "EtcdOperation",
-	"etcd": "Etcd", "etcds": "Etcd",
-}
+// aliases are what people also call the kinds.
+var aliases = map[string]string{"operation": "TalosOperation", "machine": "TalosMachine"}
 
 var errSubject = errors.New("expected the NAME of an operation, or KIND/NAME where KIND is etcdoperation, talosoperation, talosmachine or etcd")
 
@@ -96,8 +92,8 @@ func subjectOf(arg string) (subject, error) {
 	if !ok {
 		kind, name = "talosoperation", arg
 	}
-	full, known := subjectKinds[strings.ToLower(kind)]
-	if !known || name == "" || strings.Contains(name, "/") {
+	full := cmp.Or(cli.ParseKind(kind, "TalosOperation", "TalosMachine", "EtcdOperation", "Etcd"), aliases[strings.ToLower(kind)])
+	if full == "" || name == "" || strings.Contains(name, "/") {
 		return subject{}, cli.UsageError(fmt.Errorf("%q: %w", arg, errSubject))
 	}
 	return subject{full, name}, nil

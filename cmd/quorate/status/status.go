@@ -32,9 +32,9 @@ cluster, problems first.
 The annotations that skip a check and the exceptions of AdmissionRules are listed too, each
 with the command that removes it.
 
-NAME may begin with its kind, as in etcd/orders. The command reads only the Kubernetes API,
-and needs the role quorate-viewer. It says when no manager keeps the status current. The
-exit code is 0 whenever the status could be read, also if a cluster has problems.
+NAME may begin with its kind, as in etcd/orders or qe/orders. The command reads only the
+Kubernetes API, and needs the role quorate-viewer. It says when no manager keeps the status
+current. The exit code is 0 whenever the status could be read, also if a cluster has problems.
 
 The line Restore assumes a restore with --latest. It is Unknown if a restore may have to
 name its snapshot, for example because the newest one is of an earlier Etcd. A rolling
@@ -55,7 +55,7 @@ With -o json or -o yaml, the output has the same fields with and without a name:
     state          the state as it is printed
     current        whether the state is known to be current
     quorate        True, False or Unknown
-    mayFail        the number of failures tolerated
+    mayFail        the number of voters that may fail, whatever their nodes
     members        name, id, state, role, leader, version and databaseSize
     space          size, inUse and quota of the largest database, in bytes
     restorePoint   backup, time and revision of the newest state, and needsLatest
@@ -156,11 +156,8 @@ func (o *options) parseName(args []string) error {
 	}
 	o.name = args[0]
 	if prefix, name, found := strings.Cut(o.name, "/"); found {
-		prefix = strings.TrimSuffix(prefix, "."+v1alpha1.GroupVersion.Group) // kubectl get -o name prints the group.
-		for _, kind := range []string{"Etcd", "TalosCluster", "ExternalEtcd", "ExternalEtcdBackup"} {
-			if strings.EqualFold(strings.TrimSuffix(prefix, "s"), kind) {
-				o.kind, o.name = kind, name
-			}
+		if o.kind = cli.ParseKind(prefix, "Etcd", "TalosCluster", "ExternalEtcd", "ExternalEtcdBackup"); o.kind != "" {
+			o.name = name
 		}
 	}
 	if o.name == "" || strings.Contains(o.name, "/") {
