@@ -26,7 +26,16 @@ func IsUnprotected(o metav1.Object) bool {
 	return o.GetAnnotations()[v1alpha1.AnnotationSkipProtection] == "true"
 }
 
+// IsNamespaced reports whether the objects of an override's kind are in the namespace of their cluster.
+func IsNamespaced(kind string) bool {
+	return kind != "Node" && kind != "PersistentVolume" && kind != "Namespace"
+}
+
 // RemoveOverrideCommand returns the kubectl command that removes an override's annotation.
 func RemoveOverrideCommand(namespace string, o v1alpha1.Override) string {
-	return shell.Command("kubectl", "annotate", "-n", namespace, strings.ToLower(o.Kind)+"/"+o.Name, o.Annotation+"-")
+	words := []string{"kubectl", "annotate"}
+	if IsNamespaced(o.Kind) {
+		words = append(words, "-n", namespace)
+	}
+	return shell.Command(append(words, strings.ToLower(o.Kind)+"/"+o.Name, o.Annotation+"-")...)
 }

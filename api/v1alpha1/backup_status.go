@@ -70,6 +70,12 @@ type TalosEtcdBackupStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
 	EarlierEtcds []EarlierEtcd `json:"earlierEtcds,omitempty"`
+	// overrides lists the annotation quorate.dev/skip-protection if the Secret with
+	// the backup's key has it, and can therefore be deleted.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=1
+	Overrides []Override `json:"overrides,omitempty"`
 }
 
 // EarlierEtcd describes the last state of a deleted Etcd in the object store.

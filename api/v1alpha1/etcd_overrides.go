@@ -5,7 +5,8 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // EventCheckSkipped means that the controller has found an annotation that skips a check.
 const EventCheckSkipped = "CheckSkipped"
 
-// Override is an annotation that skips a check, on an Etcd or on one of its objects.
+// Override is an annotation that skips a check, on a cluster, on one of its objects
+// or Nodes, or on the Secret with the key of its backup.
 type Override struct {
 	// kind is the kind of the annotated object, such as Pod.
 	// +required

@@ -216,11 +216,12 @@ type EtcdStatus struct {
 	// +optional
 	SnapshotRequest *SnapshotRequest `json:"snapshotRequest,omitempty"`
 
-	// overrides lists the annotations that skip a check, on this Etcd and on its
-	// objects, at most 40. The controller never removes them.
+	// overrides lists the annotations that skip a check, on this Etcd, on its
+	// objects, on the Nodes of its pods, and on the keys of its backups, at most 64.
+	// The controller never removes them.
 	// +optional
 	// +listType=atomic
-	// +kubebuilder:validation:MaxItems=40
+	// +kubebuilder:validation:MaxItems=64
 	Overrides []Override `json:"overrides,omitempty"`
 
 	// replicas is the replica count of the StatefulSet.

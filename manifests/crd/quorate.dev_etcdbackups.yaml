@@ -732,6 +732,53 @@ spec:
                 maxItems: 500
                 type: array
                 x-kubernetes-list-type: atomic
+              overrides:
+                description: |-
+                  overrides lists the annotation quorate.dev/skip-protection if the Secret with
+                  the backup's key has it, and can therefore be deleted.
+                items:
+                  description: |-
+                    Override is an annotation that skips a check, on a cluster, on one of its objects
+                    or Nodes, or on the Secret with the key of its backup.
+                  properties:
+                    annotation:
+                      description: annotation is quorate.dev/skip-protection or quorate.dev/skip-restart-check.
+                      maxLength: 63
+                      type: string
+                    fieldManager:
+                      description: |-
+                        fieldManager has set the annotation, according to the object's managedFields.
+                        A client chooses this name itself, so it does not identify a user.
+                      maxLength: 128
+                      type: string
+                    kind:
+                      description: kind is the kind of the annotated object, such
+                        as Pod.
+                      maxLength: 63
+                      type: string
+                    name:
+                      description: name is the name of the annotated object.
+                      maxLength: 253
+                      type: string
+                    since:
+                      description: since is the earliest time at which the annotation
+                        is known to have been set.
+                      format: date-time
+                      type: string
+                    uid:
+                      description: uid tells the annotated object from an earlier
+                        one with the same name.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - annotation
+                  - kind
+                  - name
+                  - since
+                  type: object
+                maxItems: 1
+                type: array
+                x-kubernetes-list-type: atomic
               probedStore:
                 description: |-
                   probedStore is a fingerprint of the object store and the credentials whose

@@ -2222,11 +2222,13 @@ spec:
                 type: object
               overrides:
                 description: |-
-                  overrides lists the annotations that skip a check, on this Etcd and on its
-                  objects, at most 40. The controller never removes them.
+                  overrides lists the annotations that skip a check, on this Etcd, on its
+                  objects, on the Nodes of its pods, and on the keys of its backups, at most 64.
+                  The controller never removes them.
                 items:
-                  description: Override is an annotation that skips a check, on an
-                    Etcd or on one of its objects.
+                  description: |-
+                    Override is an annotation that skips a check, on a cluster, on one of its objects
+                    or Nodes, or on the Secret with the key of its backup.
                   properties:
                     annotation:
                       description: annotation is quorate.dev/skip-protection or quorate.dev/skip-restart-check.
@@ -2263,7 +2265,7 @@ spec:
                   - name
                   - since
                   type: object
-                maxItems: 40
+                maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
               peerTLS:

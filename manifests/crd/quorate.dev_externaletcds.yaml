@@ -385,8 +385,9 @@ spec:
                   overrides lists the annotations that skip a check on the cluster's objects,
                   on the Nodes of its pods, and on the keys of its backups, at most 64.
                 items:
-                  description: Override is an annotation that skips a check, on an
-                    Etcd or on one of its objects.
+                  description: |-
+                    Override is an annotation that skips a check, on a cluster, on one of its objects
+                    or Nodes, or on the Secret with the key of its backup.
                   properties:
                     annotation:
                       description: annotation is quorate.dev/skip-protection or quorate.dev/skip-restart-check.

@@ -103,6 +103,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	}
 	defer r.turns.Release(cluster, 1)
 	h := r.newHost(b, r.backups.ensure(b))
+	h.recordOverride(ctx)
 	input := h.input()
 	if input.Settings.HasSibling, err = r.hasSibling(ctx, b); err != nil {
 		return reconcile.Result{}, err

@@ -146,8 +146,10 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		volumes:     &volumes.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live, Enabled: r.Recovery},
 		snapshots:   &snapshots.Reconciler{State: s, Out: out, Live: r.Live, Enabled: r.Recovery},
 		room:        &room.Reconciler{State: s, Out: out, Memory: &m.room, Remote: etcd, Act: actor, Live: r.Live, CanReadBackups: r.Recovery},
-		overrides:   &overrides.Reconciler{State: s, Out: out, Memory: &m.overrides, Cache: r.Client, Events: r.Events},
 		status:      &status.Reconciler{State: s, Out: out, RunID: runID},
+	}
+	f.overrides = &overrides.Reconciler{
+		State: s, Out: out, Memory: &m.overrides, Cache: r.Client, Live: r.Live, Events: r.Events, CanReadBackups: r.Recovery,
 	}
 	members.CompareSource, f.workload.Successors = f.integrity.SourceProblem, successors
 	f.recovery = &recovery.Reconciler{

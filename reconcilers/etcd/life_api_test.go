@@ -118,6 +118,14 @@ func (s *apiStore) Get(_ context.Context, key client.ObjectKey, into client.Obje
 	if _, ok := into.(*corev1.PersistentVolume); ok && s.forbiddenForVolumes == "get" {
 		return apierrors.NewForbidden(corev1.Resource("persistentvolumes"), key.Name, errors.New("the role lacks this verb"))
 	}
+	if partial, ok := into.(*metav1.PartialObjectMetadata); ok {
+		o, ok := s.objects["*v1."+partial.Kind+"/"+key.Name]
+		if !ok {
+			return gone(into)
+		}
+		meta.AsPartialObjectMetadata(o).ObjectMeta.DeepCopyInto(&partial.ObjectMeta)
+		return nil
+	}
 	o, ok := s.objects[keyOf(into, key.Name)]
 	if !ok {
 		return apierrors.NewNotFound(schema.GroupResource{Resource: reflect.TypeOf(into).String()}, key.Name)
@@ -126,8 +134,13 @@ func (s *apiStore) Get(_ context.Context, key client.ObjectKey, into client.Obje
 	return nil
 }
 
-func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
+func (s *apiStore) List(_ context.Context, into client.ObjectList, options ...client.ListOption) error {
 	switch l := into.(type) {
+	case *metav1.PartialObjectMetadataList:
+		name, _ := new(client.ListOptions).ApplyOptions(options).FieldSelector.RequiresExactMatch("metadata.name")
+		if node := one[*corev1.Node](s, name); node != nil {
+			l.Items = append(l.Items, *meta.AsPartialObjectMetadata(node.DeepCopy()))
+		}
 	case *corev1.PodList:
 		for _, p := range all[*corev1.Pod](s) {
 			if p.Labels[render.LabelName] == "etcd" {

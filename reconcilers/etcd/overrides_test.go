@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -100,6 +101,33 @@ func TestOverridesOfEveryKindAreListed(t *testing.T) {
 	const want = "Etcd/main:argocd StatefulSet/main:k9s PodDisruptionBudget/main:k9s ConfigMap/main-guard:k9s Service/main:k9s " +
 		"Service/main-peer:k9s Pod/main-0:k9s Pod/main-2:k9s PersistentVolumeClaim/data-main-1:k9s"
 	if strings.Join(got, " ") != want || l.events(v1alpha1.EventCheckSkipped) != len(got) {
+		l.fatal(fmt.Sprintf("the status lists %s", got))
+	}
+}
+
+func TestOverridesOnUnwatchedObjectsAreListed(t *testing.T) {
+	l := settledLife(t, 3)
+	l.edit(func(spec *v1alpha1.EtcdSpec) { spec.Paused, spec.NetworkPolicy = true, &v1alpha1.NetworkPolicy{} })
+	l.r.Recovery, l.apiStore.listsBackups = true, true
+	backup := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Name: "hourly"}}
+	backup.Spec.EtcdRef.Name, backup.Spec.IdentityRef.Name = "main", "key"
+	put(l.apiStore, backup)
+	l.pod(0).Spec.NodeName, l.pod(1).Spec.NodeName = "n1", "n1"
+	for name, o := range map[string]client.Object{
+		"n1": &corev1.Node{}, "other-node": &corev1.Node{}, "main-members": &networkingv1.NetworkPolicy{},
+		"key": &corev1.Secret{}, "other-secret": &corev1.Secret{},
+	} {
+		o.SetName(name)
+		l.annotateAs("k9s", o, v1alpha1.AnnotationSkipProtection)
+		put(l.apiStore, o)
+	}
+	l.passFor(time.Minute)
+	var got []string
+	for _, o := range l.etcd().Status.Overrides {
+		got = append(got, o.Kind+"/"+o.Name)
+	}
+	const want = "NetworkPolicy/main-members Node/n1 Secret/key"
+	if strings.Join(got, " ") != want || l.events(v1alpha1.EventCheckSkipped) != len(got) || l.events("run: kubectl annotate node/n1 ") != 1 {
 		l.fatal(fmt.Sprintf("the status lists %s", got))
 	}
 }

@@ -43,7 +43,7 @@
 - paths: [guard/, reconcilers/cycle/]
   suites: [test/suites/etcd, test/suites/talosmachine]
 
-- paths: [reconcilers/etcd/, internal/etcd/]
+- paths: [reconcilers/etcd/, reconcilers/internal/override/, internal/etcd/]
   suites: [test/suites/etcd, test/suites/chaos, test/suites/realnodes]
 
 - paths: [internal/etcd/]

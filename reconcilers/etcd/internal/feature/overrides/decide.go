@@ -1,9 +1,7 @@
 package overrides
 
 import (
-	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -14,13 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/base/managedfields"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/internal/override"
 )
-
-// maxOverrides is the most that status.overrides can hold. An Etcd of nine members with one PVC each has 33 objects.
-const maxOverrides = 40
 
 // overrideOn returns the override on an Etcd or on one of its objects.
 func overrideOn(o client.Object, n render.Names, now metav1.Time) (_ v1alpha1.Override, found bool) {
@@ -28,19 +22,10 @@ func overrideOn(o client.Object, n render.Names, now metav1.Time) (_ v1alpha1.Ov
 	if _, isEtcd := o.(*v1alpha1.Etcd); isEtcd {
 		annotation = v1alpha1.AnnotationSkipRestartCheck
 	}
-	if o.GetAnnotations()[annotation] != "true" || !isOwn(o, n) {
+	if !isOwn(o, n) {
 		return v1alpha1.Override{}, false
 	}
-	manager, changed := managedfields.Owner(o, annotation)
-	since := now
-	// The annotation may be older than the manager's process. A time outside the object's life is forged, or copied from a backup.
-	if changed.Before(now.Time) && !changed.IsZero() && !changed.Before(o.GetCreationTimestamp().Time) {
-		since = metav1.NewTime(changed)
-	}
-	return v1alpha1.Override{
-		Kind: reflect.TypeOf(o).Elem().Name(), Name: o.GetName(), UID: string(o.GetUID()),
-		Annotation: annotation, FieldManager: manager, Since: since,
-	}, true
+	return override.On(reflect.TypeOf(o).Elem().Name(), o, annotation, now)
 }
 
 // IsProtected reports whether an object has the labels and the name of one of an Etcd's objects.
@@ -74,45 +59,23 @@ func isOwn(o client.Object, n render.Names) bool {
 	return isNamed && labels.SelectorFromSet(n.Labels()).Matches(labels.Set(o.GetLabels()))
 }
 
-// update returns the next status.overrides, and the overrides that have not been reported yet. found are those in force, and
-// seen may have ended already. A recorded override keeps its time, because the time in managedFields moves when the same
-// field manager changes another field.
-func update(recorded, found, seen []v1alpha1.Override) (inForce, unreported []v1alpha1.Override) {
-	for _, o := range found[:min(len(found), maxOverrides)] {
-		if i := index(recorded, o); i >= 0 {
-			o = recorded[i]
-		} else {
-			unreported = append(unreported, o)
-		}
-		inForce = append(inForce, o)
-	}
-	for _, o := range seen {
-		if index(recorded, o) < 0 && index(found, o) < 0 {
-			unreported = append(unreported, o)
+// unwatchedObjects returns the protected objects that the cache does not have: the Nodes of the pods among the cached objects, the
+// Secrets that the rule tls-secret-kept names, and the NetworkPolicy.
+func unwatchedObjects(n render.Names, cached []client.Object) (refs []override.Ref) {
+	for _, o := range cached {
+		if pod, isPod := o.(*corev1.Pod); isPod && isOwn(pod, n) {
+			refs = append(refs, override.Ref{Resource: "nodes", Name: pod.Spec.NodeName})
 		}
 	}
-	return inForce, unreported
-}
-
-func index(list []v1alpha1.Override, o v1alpha1.Override) int {
-	return slices.IndexFunc(list, func(other v1alpha1.Override) bool {
-		return other.Kind == o.Kind && other.Name == o.Name && other.UID == o.UID
-	})
-}
-
-// describe quotes the field manager, which is a client's text.
-func describe(namespace string, o v1alpha1.Override, isInForce bool) string {
-	manager := "An unknown field manager"
-	if o.FieldManager != "" {
-		manager = fmt.Sprintf("Field manager %q", o.FieldManager)
+	if n.Settings().TLS != nil {
+		for _, name := range []string{
+			n.ClientCASecret(), n.PeerCASecret(), n.IssuedSecret("server"), n.IssuedSecret("peer"), n.IssuedSecret("root"),
+		} {
+			refs = append(refs, override.Ref{Resource: "secrets", Name: name})
+		}
 	}
-	effect := "turns off the protection of that object"
-	if o.Annotation == v1alpha1.AnnotationSkipRestartCheck {
-		effect = "lets Quorate stop pods without checking that new ones can start"
+	if n.Etcd.Spec.NetworkPolicy != nil {
+		refs = append(refs, override.Ref{Resource: "networkpolicies", Name: n.NetworkPolicy()})
 	}
-	text := fmt.Sprintf("%s has set %s on %s %s, which %s.", manager, o.Annotation, o.Kind, o.Name, effect)
-	if !isInForce {
-		return text + " The annotation, the object or its labels have been removed since."
-	}
-	return text + " To remove the annotation, run: " + guard.RemoveOverrideCommand(namespace, o)
+	return refs
 }

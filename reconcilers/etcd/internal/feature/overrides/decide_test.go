@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/internal/override"
 )
 
 var (
@@ -61,28 +62,16 @@ func TestOnlyAPossibleTimeIsTakenFromManagedFields(t *testing.T) {
 	}
 }
 
-func TestUpdate(t *testing.T) {
-	// Each letter is the UID of a pod with the same name.
-	list := func(uids string) (out []v1alpha1.Override) {
-		for _, uid := range uids {
-			out = append(out, v1alpha1.Override{Kind: "Pod", Name: "main-0", UID: string(uid)})
-		}
-		return out
+func TestSecretsAreReadOnlyIfQuorateIssuesTheCertificates(t *testing.T) {
+	issued := render.Names{Etcd: names.Etcd.DeepCopy()}
+	issued.Etcd.Spec.Etcd = &v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}}
+	const want = "[{secrets main-quorate-client-ca} {secrets main-quorate-peer-ca} {secrets main-quorate-server} " +
+		"{secrets main-quorate-peer} {secrets main-quorate-root}]"
+	if got := unwatchedObjects(issued, nil); fmt.Sprint(got) != want {
+		t.Errorf("got %v", got)
 	}
-	for name, c := range map[string]struct{ recorded, found, seen, inForce, unreported string }{
-		"new":                    {"", "a", "a", "a", "a"},
-		"unchanged":              {"a", "a", "", "a", ""},
-		"seen after its report":  {"a", "", "a", "", ""},
-		"ended before its check": {"", "", "a", "", "a"},
-		"on a recreated object":  {"a", "b", "", "b", "b"},
-	} {
-		inForce, unreported := update(list(c.recorded), list(c.found), list(c.seen))
-		if fmt.Sprint(inForce, unreported) != fmt.Sprint(list(c.inForce), list(c.unreported)) {
-			t.Errorf("%s: %v are in force, and %v unreported", name, inForce, unreported)
-		}
-	}
-	if inForce, _ := update(nil, make([]v1alpha1.Override, 100), nil); len(inForce) != maxOverrides {
-		t.Errorf("the status would list %d overrides", len(inForce))
+	if got := unwatchedObjects(names, nil); got != nil {
+		t.Errorf("without TLS, got %v", got)
 	}
 }
 
@@ -94,7 +83,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		m.Note(pod, now)
 		m.Note(pod, now)
 	}
-	if seen := m.list(); len(seen) != maxOverrides || seen[1].UID != "1" {
+	if seen := m.list(); len(seen) != override.Max || seen[1].UID != "1" {
 		t.Errorf("got %v", seen)
 	}
 }

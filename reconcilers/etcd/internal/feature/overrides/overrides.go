@@ -1,5 +1,4 @@
-// Package overrides reports the annotations that skip a check. The API server sends no request for an object with
-// skip-protection to the webhook, so only the controller can report that annotation.
+// Package overrides reports the annotations that skip a check of an Etcd.
 package overrides
 
 import (
@@ -15,13 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/internal/override"
 )
 
 // Memory has the overrides that a watch has seen and no reconcile has handled. An object is usually
@@ -29,15 +29,17 @@ import (
 type Memory struct {
 	mu   sync.Mutex
 	seen []v1alpha1.Override
+	// scan is of the objects that no watch covers. Only reconciles use it.
+	scan override.Scan
 }
 
 // Note remembers the override on an object of an Etcd, if it has one. It may be called during a reconcile.
 func (m *Memory) Note(o client.Object, now metav1.Time) {
-	override, found := overrideOn(o, namesByLabel(o), now)
+	noted, found := overrideOn(o, namesByLabel(o), now)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if found && len(m.seen) < maxOverrides && index(m.seen, override) < 0 {
-		m.seen = append(m.seen, override)
+	if found && len(m.seen) < override.Max && override.Index(m.seen, noted) < 0 {
+		m.seen = append(m.seen, noted)
 	}
 }
 
@@ -59,7 +61,10 @@ type Reconciler struct {
 	Out    *state.Outcome
 	Memory *Memory
 	Cache  client.Reader
+	Live   client.Reader
 	Events events.EventRecorder
+	// CanReadBackups is set if the kind EtcdBackup is installed.
+	CanReadBackups bool
 
 	seen, unreported []v1alpha1.Override
 }
@@ -75,8 +80,8 @@ func (r *Reconciler) Record(ctx context.Context) error {
 	}
 	var found []v1alpha1.Override
 	for _, o := range objects {
-		if override, ok := overrideOn(o, s.Names, s.Now()); ok {
-			found = append(found, override)
+		if annotated, ok := overrideOn(o, s.Names, s.Now()); ok {
+			found = append(found, annotated)
 		}
 	}
 	for _, o := range r.Out.Status.Overrides { // A failed read does not end an override.
@@ -84,12 +89,32 @@ func (r *Reconciler) Record(ctx context.Context) error {
 			found = append(found, o)
 		}
 	}
+	scanner := override.Scanner{Live: r.Live, Clock: s.Clock, Log: r.Out.Log, Namespace: s.Etcd.Namespace, Recorded: r.Out.Status.Overrides}
+	found = append(found, scanner.Renew(ctx, &r.Memory.scan, func(ctx context.Context) []override.Ref {
+		return append(unwatchedObjects(s.Names, objects), r.backupKeys(ctx)...)
+	})...)
 	r.seen = seen
-	r.Out.Status.Overrides, r.unreported = update(r.Out.Status.Overrides, found, seen)
+	r.Out.Status.Overrides, r.unreported = override.Update(r.Out.Status.Overrides, found, seen)
 	return nil
 }
 
-// readObjects returns the Etcd and the objects that admission protects, in a stable order. The objects must not be changed.
+// backupKeys returns the Secrets with the keys of the Etcd's backups, or those of the recorded overrides if the backups are unknown.
+func (r *Reconciler) backupKeys(ctx context.Context) (keys []override.Ref) {
+	if !r.CanReadBackups {
+		return nil
+	}
+	backups, err := observe.BackupsOf(ctx, r.Cache, r.State.Etcd)
+	if err != nil {
+		r.Out.Log.V(1).Info("cannot find the keys of the backups", "why", err.Error())
+		return override.RefsOf(r.Out.Status.Overrides, "secrets")
+	}
+	for _, b := range backups {
+		keys = append(keys, override.Ref{Resource: "secrets", Name: b.Spec.IdentityRef.Name})
+	}
+	return keys
+}
+
+// readObjects returns the Etcd and the cached objects that admission protects, in a stable order. They must not be changed.
 func (r *Reconciler) readObjects(ctx context.Context) ([]client.Object, error) {
 	n, objects := r.State.Names, []client.Object{r.State.Etcd}
 	for _, named := range []struct {
@@ -124,17 +149,13 @@ func (r *Reconciler) readObjects(ctx context.Context) ([]client.Object, error) {
 	return objects, nil
 }
 
-// Report logs, counts and sends an event for each new override. It must follow the write of the status, which keeps later
-// reconciles from repeating that. Each event names its object as related, or the recorder would merge the events.
+// Report logs, counts and sends an event for each new override. It must follow the write of the status.
 func (r *Reconciler) Report(context.Context) error {
 	e := r.State.Etcd
 	r.Memory.dropOldest(len(r.seen))
 	for _, o := range r.unreported {
-		r.Out.Log.Info("an annotation skips a check", "annotation", o.Annotation, "kind", o.Kind, "name", o.Name, "fieldManager", o.FieldManager)
 		r.Out.Metrics.CountOverride(e, o.Annotation)
-		related := &corev1.ObjectReference{Kind: o.Kind, Namespace: e.Namespace, Name: o.Name, UID: types.UID(o.UID)}
-		text := describe(e.Namespace, o, index(e.Status.Overrides, o) >= 0)
-		r.Events.Eventf(e, related, corev1.EventTypeWarning, v1alpha1.EventCheckSkipped, v1alpha1.EventCheckSkipped, "%s", text)
+		override.Report(r.Events, r.Out.Log, e, o, override.Index(e.Status.Overrides, o) >= 0)
 	}
 	return nil
 }
