@@ -52,3 +52,54 @@ func TestProblemsOfAnExternalEtcd(t *testing.T) {
 	set(&e.Status.Conditions, "Protected", "False", v1alpha1.ReasonMembersUnknown, "The members are unknown.")
 	expect(t, serving(e).run(t, 0, "milvus"), "milvus: Not quorate", "Problem: Not protected", "!Protects:", "!control plane")
 }
+
+func TestLimitsOfTheProtectionAreShown(t *testing.T) {
+	e := protectedEtcd()
+	for _, kind := range []string{"StatefulSet", "PersistentVolume"} {
+		e.Status.Overrides = append(e.Status.Overrides, v1alpha1.Override{Kind: kind, Name: "x", Annotation: v1alpha1.AnnotationSkipProtection})
+	}
+	expect(t, serving(e).run(t, 0, "milvus"), "Protects: StatefulSet milvus-etcd, except for 2 overrides.", "2 overrides are in force.",
+		"kubectl annotate -n shop statefulset/x quorate.dev/skip-protection-", "kubectl annotate persistentvolume/x quorate.dev/skip-protection-")
+	expect(t, serving(e).run(t, 0, "-A"), "2 overrides")
+
+	e = protectedEtcd()
+	set(&e.Status.Conditions, "Protected", "True", v1alpha1.ReasonOnlyWarning, "Requests get a warning.")
+	expect(t, serving(e).run(t, 0, "milvus"), "Protects: Nothing. Requests get a warning.", "but the cluster is not protected")
+	expect(t, serving(e).run(t, 0, "-A"), "Not protected (warnings only)")
+
+	e.Status.MembersCheckedAt, e.Status.PodsCheckedAt = metav1.Time{}, ago(0)
+	set(&e.Status.Conditions, "Quorate", "Unknown", v1alpha1.ReasonCredentialsUnusable, "etcd denies access.")
+	set(&e.Status.Conditions, "Protected", "True", v1alpha1.ReasonPodsCounted, "One pod can go at a time.")
+	expect(t, serving(e).run(t, 0, "milvus"), "Protects: StatefulSet milvus-etcd, only by counting pods. One pod can go at a time.")
+	expect(t, serving(e).run(t, 0, "-A"), "The state is unknown; Protected only by counting pods")
+	e.Status.PodsCheckedAt = ago(2 * time.Minute)
+	expect(t, serving(e).run(t, 0, "milvus"), "out of date", "!Protects:")
+
+	e.Status.PodsCheckedAt = ago(0)
+	set(&e.Status.Conditions, "Protected", "False", v1alpha1.ReasonNotRouted, "The webhook is not asked.")
+	expect(t, serving(e).run(t, 0, "-A"), "Not protected")
+}
+
+func TestOverrideOnTheKeyOfABackupWithoutACluster(t *testing.T) {
+	external, orphan := &v1alpha1.ExternalEtcdBackup{ObjectMeta: named("plane")}, dailyBackup()
+	orphan.Spec.EtcdRef.Name = "deleted"
+	orphan.Status.Overrides = []v1alpha1.Override{{Kind: "Secret", Name: "key", Annotation: v1alpha1.AnnotationSkipProtection}}
+	external.Status.Overrides = orphan.Status.Overrides
+	for _, name := range []string{"plane", "deleted"} {
+		expect(t, serving(external, orphan).run(t, 0, name), "kubectl annotate -n shop secret/key quorate.dev/skip-protection-")
+	}
+}
+
+func TestShortNamesOfKinds(t *testing.T) {
+	a := serving(protectedEtcd(), &v1alpha1.ExternalEtcdBackup{ObjectMeta: named("milvus")})
+	expect(t, a.run(t, 0, "xeb/milvus"), "ExternalEtcdBackup shop/milvus", "!ExternalEtcd shop/milvus")
+	expect(t, a.run(t, 0, "xe/milvus"), "ExternalEtcd shop/milvus", "!ExternalEtcdBackup shop/milvus")
+}
+
+func TestLastVoterOfSeveralReplicasIsAtRisk(t *testing.T) {
+	e := protectedEtcd()
+	e.Status.Members, e.Status.StatefulSet = e.Status.Members[:1], &v1alpha1.ExternalStatefulSet{Replicas: 3}
+	expect(t, serving(e).run(t, 0, "milvus"), "milvus: Quorate, at risk", "Healthy voters: 1 of 1. Failures tolerated: 0.")
+	e.Status.StatefulSet.Replicas = 1
+	expect(t, serving(e).run(t, 0, "milvus"), "milvus: Quorate", "!at risk")
+}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -37,6 +36,9 @@ func SummarizeExternalEtcd(e *v1alpha1.ExternalEtcd, in *Inventory) *Summary {
 		members = append(members, m.EtcdMember)
 	}
 	c := summarize(e, e.Status.Conditions, members)
+	if set := e.Status.StatefulSet; c.State.Severity == Good && c.Count.Voters == 1 && set != nil && set.Replicas > 1 {
+		c.State = atRisk // A chart's hook can remove members whose pods stay.
+	}
 	c.addMembers(members)
 	for i, listed := range c.Members {
 		at := slices.IndexFunc(members, func(m v1alpha1.EtcdMember) bool { return m.ID == listed.ID })
@@ -51,12 +53,11 @@ func SummarizeExternalEtcd(e *v1alpha1.ExternalEtcd, in *Inventory) *Summary {
 	}
 	c.addBackups(backups, in.denied[&in.External] != nil)
 	c.deniedKinds = in.deniedKinds(&in.External)
-	if checked := e.Status.MembersCheckedAt; !checked.IsZero() && Now().Sub(checked.Time) > maxMembersAge {
-		c.isOutdated = true
+	for _, checked := range []metav1.Time{e.Status.MembersCheckedAt, e.Status.PodsCheckedAt} {
+		c.isOutdated = c.isOutdated || !checked.IsZero() && Now().Sub(checked.Time) > maxMembersAge
 	}
-	if p := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionProtected); p != nil && p.Status == metav1.ConditionTrue {
-		c.protection = "StatefulSet " + e.Spec.StatefulSetRef.Name + ". " + p.Message
-	}
+	c.addOverrides(e.Status.Overrides)
+	c.addProtection(e)
 	return c.listProblems(in.Installation)
 }
 

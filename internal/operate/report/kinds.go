@@ -57,9 +57,7 @@ func SummarizeEtcd(e *v1alpha1.Etcd, in *Inventory) *Summary {
 		// After these errors, the controller leaves the members and the quorum as they were.
 		return failed.Code == v1alpha1.ErrReconcile || failed.Code == v1alpha1.ErrTooLarge
 	})
-	for _, o := range e.Status.Overrides {
-		c.addOverride(o)
-	}
+	c.addOverrides(e.Status.Overrides)
 	if e.Annotations[v1alpha1.AnnotationAcceptMembers] != "" {
 		c.addAnnotation(e, v1alpha1.AnnotationAcceptMembers)
 	}
@@ -76,6 +74,7 @@ func (in *Inventory) SummarizeAbsent(key client.ObjectKey) *Summary {
 	c.State, c.Quorate = State{Off, "Absent"}, metav1.ConditionFalse
 	c.Why = "The Etcd does not exist, but a backup names it. If the Etcd was deleted, its PVCs may remain."
 	c.addBackups(in.backupsOf(e), false)
+	c.addKeyOverrides()
 	return c.listProblems(in.Installation)
 }
 
@@ -144,6 +143,7 @@ func SummarizeTalos(f TalosObjects) *Summary {
 		}
 	}
 	c.addBackups(operate.Backups(f.Backups), f.backupsDenied)
+	c.addKeyOverrides()
 	c.addMembers(status.Members)
 	c.OfflineCommand = c.offlineCommand(f)
 	c.addStatus(f.Cluster, status.Problems, status.Conditions)
@@ -231,6 +231,7 @@ func SummarizeExternal(b *v1alpha1.ExternalEtcdBackup, installation string) *Sum
 	c := summarize(b, nil, nil)
 	c.IsExternal, c.ExternalEtcd = true, b.Spec.ExternalEtcdRef.Name
 	c.addBackups([]v1alpha1.Backup{b}, false)
+	c.addKeyOverrides()
 	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
 	switch {
 	case ready == nil:

@@ -43,18 +43,32 @@ func (o Override) Details() string {
 	return text + "."
 }
 
-func (c *Summary) addOverride(o v1alpha1.Override) {
-	c.Overrides = append(c.Overrides, Override{
-		Object: strings.ToLower(o.Kind) + "/" + o.Name, Annotation: o.Annotation, FieldManager: o.FieldManager, Since: o.Since.Time,
-		Remove: guard.RemoveOverrideCommand(c.Namespace, o),
-	})
+// addOverrides lists each annotation once, because several backups can have one key.
+func (c *Summary) addOverrides(reported []v1alpha1.Override) {
+	for _, o := range reported {
+		listed := Override{
+			Object: strings.ToLower(o.Kind) + "/" + o.Name, Annotation: o.Annotation, FieldManager: o.FieldManager, Since: o.Since.Time,
+			Remove: guard.RemoveOverrideCommand(c.Namespace, o),
+		}
+		if !slices.ContainsFunc(c.Overrides, func(earlier Override) bool { return earlier.Remove == listed.Remove }) {
+			c.Overrides = append(c.Overrides, listed)
+		}
+	}
+}
+
+// addKeyOverrides lists the overrides that the backups report on their keys. An Etcd and an ExternalEtcd report those themselves, and
+// sooner.
+func (c *Summary) addKeyOverrides() {
+	for _, b := range c.Backups {
+		c.addOverrides(b.Object.BackupStatus().Overrides)
+	}
 }
 
 // addAnnotation lists an annotation that is in force, and that no controller reports.
 func (c *Summary) addAnnotation(on client.Object, annotation string) {
 	o := v1alpha1.Override{Kind: operate.KindOf(on), Name: on.GetName(), Annotation: annotation}
 	o.FieldManager, o.Since.Time = managedfields.Owner(on, annotation)
-	c.addOverride(o)
+	c.addOverrides([]v1alpha1.Override{o})
 }
 
 // Exception is an exception of an AdmissionRule that has not expired.

@@ -28,7 +28,7 @@ type Cluster struct {
 	// Label is the label of the state. Unless IsCurrent is set, the label says that it is unconfirmed or out of date.
 	Label     string `json:"state"`
 	IsCurrent bool   `json:"current"`
-	// Protection says what admission does for an ExternalEtcd. It is empty unless the cluster is known to be protected.
+	// Protection says what admission does for an ExternalEtcd. It is empty unless admission is known to check its requests.
 	Protection string `json:"protection,omitempty"`
 	// MemberStates has no member's health or leadership once those are known to be out of date.
 	MemberStates []MemberState `json:"members,omitempty"`
@@ -76,14 +76,18 @@ func StatusOf(in *Inventory, manager Manager) Status {
 
 func clusterOf(s *Summary, manager Manager) Cluster {
 	c := Cluster{Summary: *s, Label: s.State.Label, Space: s.space, RestorePoint: s.newestBackup().restorable}
+	isConfirmed := manager.State == ManagerRunning && !s.isOutdated
+	if isConfirmed { // A cluster whose state is unknown can still be protected, by counting its pods.
+		c.Protection = s.protection
+	}
 	switch {
 	case s.State == unknownState:
 	case manager.State == ManagerAbsent:
 		c.Label, c.Quorate, c.MayFail = "Unknown (was "+strings.ToLower(c.Label)+")", metav1.ConditionUnknown, nil
-	case manager.State != ManagerRunning || s.isOutdated:
+	case !isConfirmed:
 		c.Label += " (unconfirmed)"
 	default:
-		c.IsCurrent, c.Protection = true, s.protection
+		c.IsCurrent = true
 	}
 	for _, m := range s.Members {
 		if manager.State == ManagerAbsent {

@@ -23,7 +23,7 @@ type Summary struct {
 	// Quorate is the status of the Quorate condition, and Why is its message.
 	Quorate metav1.ConditionStatus `json:"quorate"`
 	Why     string                 `json:"message,omitempty"`
-	// MayFail is how many more voters may fail. It is nil if the cluster has no quorum or its quorum is unknown.
+	// MayFail is how many more voters may fail, although one node may have several. It is nil without a known quorum.
 	MayFail    *int      `json:"mayFail,omitempty"`
 	Activity   string    `json:"onItsWay,omitempty"`
 	LastBackup time.Time `json:"lastProvedBackup,omitzero"`
@@ -37,6 +37,8 @@ type Summary struct {
 
 	State State     `json:"-"`
 	Since time.Time `json:"-"`
+	// Protected is the state of an ExternalEtcd's protection. It has no label for other clusters.
+	Protected State `json:"-"`
 	// NoBackup is the text to show if LastBackup is zero.
 	NoBackup string      `json:"-"`
 	Count    guard.Count `json:"-"`
@@ -59,8 +61,10 @@ type Summary struct {
 	// reported has every description of a problem or of work in progress. listProblems turns it into Problems and work.
 	reported []Problem
 	work     []v1alpha1.Problem
-	// protection says what admission does for an ExternalEtcd. It is empty unless the cluster is protected.
+	// protection says what admission does for an ExternalEtcd. It is empty unless the condition Protected is True.
 	protection string
+	// gap is the result of ProtectionGap.
+	gap string
 	// deniedKinds are the kinds of the cluster's objects that the user may not list.
 	deniedKinds []string
 	// isOutdated is set if the manager has not checked the cluster with its current spec, or has failed to.
@@ -91,6 +95,9 @@ func (c *Summary) Urgency() Severity {
 
 // BeingRestored is the state of a cluster that is down because of a requested restore, unless the restore has stalled.
 var BeingRestored = State{Busy, "Being restored"}
+
+// atRisk is the state of a cluster that should tolerate a failure, but does not.
+var atRisk = State{Warn, "Quorate, at risk"}
 
 // These are the states of an Etcd whose members are starting, and have no quorum yet.
 var forming, resuming = State{Busy, "Forming"}, State{Busy, "Resuming"}
@@ -123,7 +130,7 @@ func summarize(o client.Object, conditions []metav1.Condition, members []v1alpha
 	case c.Quorate == metav1.ConditionFalse:
 		c.State = State{Bad, "Not quorate"}
 	case c.Count.Margin() == 0 && c.Count.Voters > 1:
-		c.State = State{Warn, "Quorate, at risk"}
+		c.State = atRisk
 	default:
 		c.State = State{Good, "Quorate"}
 	}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"html/template"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -22,6 +23,23 @@ type statusItem struct {
 }
 
 func (c *summary) Path() string { return pathTo(c.Kind, c.Namespace, c.Name) }
+
+// Conditions describes the cluster's conditions. That of Protected alone does not say how far the protection goes.
+func (c *summary) Conditions() []report.Condition {
+	rows := c.Summary.Conditions()
+	if i := slices.IndexFunc(rows, func(row report.Condition) bool { return row.Label == v1alpha1.ConditionProtected }); i >= 0 {
+		rows[i].State = c.Protected
+	}
+	return rows
+}
+
+// UnlistedGap returns the ProtectionGap, unless it is the title of a problem.
+func (c *summary) UnlistedGap() string {
+	if slices.ContainsFunc(c.Problems, func(p report.Problem) bool { return p.Title == c.ProtectionGap() }) {
+		return ""
+	}
+	return c.ProtectionGap()
+}
 
 // QuorumBars draws a bar for each voter, the healthy ones first, with a line where the quorum is reached.
 func (c *summary) QuorumBars() template.HTML {

@@ -21,6 +21,8 @@ const indent = "  "
 func problemRows(c report.Cluster, width int) (rows []string) {
 	switch {
 	case len(c.Problems) > 0 || !c.IsCurrent:
+	case c.ProtectionGap() != "":
+		return []string{"", "No problems, but the cluster is " + strings.ToLower(c.ProtectionGap()) + "."}
 	case len(c.Overrides) > 0:
 		return []string{"", "No problems, but " + format.Count(len(c.Overrides), "override is", "overrides are") + " in force."}
 	default:

@@ -141,22 +141,14 @@ const maxNote = 40
 func List(clusters []report.Cluster, withNamespaces bool) string {
 	rows := [][]string{{"NAMESPACE", "NAME", "KIND", "STATE", "TOLERATES", "RESTORE LOSES", "NOTE"}}
 	for _, c := range clusters {
-		tolerates, loses, note := "", whyNoRestorePoint(c), ""
+		tolerates, loses := "", whyNoRestorePoint(c)
 		if c.MayFail != nil {
 			tolerates = fmt.Sprint(*c.MayFail)
 		}
 		if !c.RestorePoint.Time.IsZero() {
 			loses = age(c.RestorePoint.Time)
 		}
-		if len(c.Problems) > 0 {
-			note = format.Count(len(c.Problems), "problem: ", "problems: ") + format.Abbreviate(c.Problems[0].Title, maxNote)
-		} else if len(c.Running) > 0 {
-			note = format.Abbreviate(c.Running[0], maxNote)
-		}
-		if len(c.Overrides) > 0 {
-			note = strings.TrimPrefix(note+"; "+format.Count(len(c.Overrides), "override", "overrides"), "; ")
-		}
-		rows = append(rows, []string{c.Namespace, c.Name, c.Kind, c.Label, tolerates, loses, note})
+		rows = append(rows, []string{c.Namespace, c.Name, c.Kind, c.Label, tolerates, loses, noteOf(c)})
 	}
 	if !withNamespaces {
 		for i := range rows {
@@ -164,6 +156,22 @@ func List(clusters []report.Cluster, withNamespaces bool) string {
 		}
 	}
 	return table(rows) + "\n"
+}
+
+func noteOf(c report.Cluster) string {
+	var notes []string
+	if len(c.Problems) > 0 {
+		notes = append(notes, format.Count(len(c.Problems), "problem: ", "problems: ")+format.Abbreviate(c.Problems[0].Title, maxNote))
+	} else if len(c.Running) > 0 {
+		notes = append(notes, format.Abbreviate(c.Running[0], maxNote))
+	}
+	if gap := c.ProtectionGap(); gap != "" && (len(c.Problems) == 0 || c.Problems[0].Title != gap) {
+		notes = append(notes, gap)
+	}
+	if len(c.Overrides) > 0 {
+		notes = append(notes, format.Count(len(c.Overrides), "override", "overrides"))
+	}
+	return strings.Join(notes, "; ")
 }
 
 func table(rows [][]string) string {
