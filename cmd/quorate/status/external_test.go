@@ -27,7 +27,7 @@ func TestExternalEtcdWithItsBackup(t *testing.T) {
 	b := &v1alpha1.ExternalEtcdBackup{ObjectMeta: named("daily")}
 	*b.BackupStatus(), b.Spec.Schedule, b.Spec.ExternalEtcdRef.Name = dailyBackup().Status, "@daily", "milvus"
 	a := serving(protectedEtcd(), b)
-	expect(t, a.run(t, 0, "externaletcd/milvus"), "ExternalEtcd shop/milvus: Quorate", "Failures tolerated: 1.", "the last 10 min",
+	expect(t, a.run(t, 0, "externaletcd/milvus"), "ExternalEtcd shop/milvus: Quorate", "Voter failures tolerated: 1.", "the last 10 min",
 		"Protects: StatefulSet milvus-etcd. Dangerous requests are refused.", "member-1 Healthy leader 3.6.16 512 MiB milvus-etcd-1",
 		"No problems.", "!ExternalEtcdBackup")
 	expect(t, a.run(t, 0, "milvus -o json"), `"kind": "ExternalEtcd"`, `"pod": "milvus-etcd-2"`, `"protection": "StatefulSet`)
@@ -99,7 +99,7 @@ func TestShortNamesOfKinds(t *testing.T) {
 func TestLastVoterOfSeveralReplicasIsAtRisk(t *testing.T) {
 	e := protectedEtcd()
 	e.Status.Members, e.Status.StatefulSet = e.Status.Members[:1], &v1alpha1.ExternalStatefulSet{Replicas: 3}
-	expect(t, serving(e).run(t, 0, "milvus"), "milvus: Quorate, at risk", "Healthy voters: 1 of 1. Failures tolerated: 0.")
+	expect(t, serving(e).run(t, 0, "milvus"), "milvus: Quorate, at risk", "Healthy voters: 1 of 1. Voter failures tolerated: 0.")
 	e.Status.StatefulSet.Replicas = 1
 	expect(t, serving(e).run(t, 0, "milvus"), "milvus: Quorate", "!at risk")
 }

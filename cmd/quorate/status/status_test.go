@@ -22,7 +22,7 @@ import (
 
 func TestHealthyEtcd(t *testing.T) {
 	a := serving(healthyEtcd("orders"), healthyEtcd("carts"), dailyBackup())
-	expect(t, a.run(t, 0, "orders"), "Etcd shop/orders: Quorate Manager: Running", "Healthy voters: 3 of 3. Failures tolerated: 1.",
+	expect(t, a.run(t, 0, "orders"), "Etcd shop/orders: Quorate Manager: Running", "Healthy voters: 3 of 3. Voter failures tolerated: 1.",
 		"512 MiB of 2.0 GiB (25%), 300 MiB in use", "the last 10 min", "orders-1 Healthy leader 3.6.16 512 MiB", "No problems.", "!carts")
 	expect(t, a.run(t, 0, "carts"), "Restore: No backup.")
 	expect(t, a.run(t, 0, "orders -o json"), `"state": "Quorate", "current": true`, `"mayFail": 1`, `"leader": true`, `"revision": 100`,

@@ -28,14 +28,14 @@ func TestReplaceADeadNode(t *testing.T) {
 		return
 	}
 	f.quorate(t, "backup now daily -n factory")
-	f.awaitStatus(t, "status factory -n factory", "Healthy voters: 3 of 3. Failures tolerated: 1.")
+	f.awaitStatus(t, "status factory -n factory", "Healthy voters: 3 of 3. Voter failures tolerated: 1.")
 	t.Run("application data", f.findApplicationData)
 
 	dead := f.Nodes[2]
 	fresh, err := f.AddControlPlane(options)
 	must(t, err)
 	must(t, dead.PowerOff())
-	f.awaitStatus(t, "status factory -n factory", "at risk", "Healthy voters: 2 of 3. Failures tolerated: 0.", "n3")
+	f.awaitStatus(t, "status factory -n factory", "at risk", "Healthy voters: 2 of 3. Voter failures tolerated: 0.", "n3")
 	_, err = f.command(within(t), "", site.Kubectl, "-n factory delete talosmachine n3 --dry-run=server")
 	if err == nil || !strings.Contains(err.Error(), "delete this one before the replacement joins") {
 		t.Errorf("got %v, want a refusal that gives the order", err)
@@ -51,7 +51,7 @@ func TestReplaceADeadNode(t *testing.T) {
 		f.Nodes = slices.Delete(f.Nodes, 2, 3)
 		f.awaitReady(t)
 	})
-	said := f.awaitStatus(t, strings.TrimPrefix(steps[2], "quorate "), "Healthy voters: 3 of 3. Failures tolerated: 1.", fresh.Name)
+	said := f.awaitStatus(t, strings.TrimPrefix(steps[2], "quorate "), "Healthy voters: 3 of 3. Voter failures tolerated: 1.", fresh.Name)
 	if strings.Contains(said, dead.Name+" ") || strings.Contains(said, "Problem") {
 		t.Error("the status still has the dead node, or a problem")
 	}

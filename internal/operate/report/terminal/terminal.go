@@ -54,7 +54,7 @@ func describeQuorum(c report.Cluster) string {
 	case c.IsExternal:
 		return "Quorate only backs up this cluster, and does not report its members."
 	case c.MayFail != nil:
-		return fmt.Sprintf("Healthy voters: %d of %d. Failures tolerated: %d.", c.Count.Healthy, c.Count.Voters, *c.MayFail)
+		return fmt.Sprintf("Healthy voters: %d of %d. Voter failures tolerated: %d.", c.Count.Healthy, c.Count.Voters, *c.MayFail)
 	case c.Quorate == metav1.ConditionUnknown:
 		return "Unknown."
 	case c.IsStopped(), c.Quorate == metav1.ConditionTrue:
