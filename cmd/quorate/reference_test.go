@@ -214,6 +214,7 @@ func alertsReference(t *testing.T) string {
 	lookup := regexp.MustCompile(`\{\{ (range .*? query|end) \}\}`)
 	text := func(template string) string {
 		template = strings.ReplaceAll(template, "etcdbackup }}{{ $labels.talosetcdbackup }}{{ $labels.externaletcdbackup", "backup")
+		template = strings.ReplaceAll(template, "etcd }}{{ $labels.externaletcd }}", "cluster }}")
 		return escape(label.ReplaceAllString(lookup.ReplaceAllString(template, ""), "<$1>"))
 	}
 	page := &strings.Builder{}

@@ -99,13 +99,15 @@ groups:
       command: *etcd
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/etcd/connect.md#renew-your-own-certificates
   - alert: QuorateProtectionSkipped
-    expr: time() - min by (namespace, etcd) (quorate_etcd_override_since_timestamp_seconds{annotation="quorate.dev/skip-protection"}) > 86400
+    expr: >-
+      time() - min by (namespace, etcd) (quorate_etcd_override_since_timestamp_seconds{annotation="quorate.dev/skip-protection"}) > 86400
+      or time() - min by (namespace, externaletcd) (quorate_externaletcd_override_since_timestamp_seconds) > 86400
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has an object whose protection has been turned off for more than a day.
-      runbook: Run quorate status etcd/{{ $labels.etcd }} -n {{ $labels.namespace }}. It lists each object with quorate.dev/skip-protection, and the command that removes the annotation.
-      command: *etcd
+      summary: Cluster {{ $labels.namespace }}/{{ $labels.etcd }}{{ $labels.externaletcd }} has an object whose protection has been turned off for more than a day.
+      runbook: The status lists each object with quorate.dev/skip-protection, and the command that removes the annotation.
+      command: quorate status {{ if $labels.etcd }}etcd/{{ $labels.etcd }}{{ else }}externaletcd/{{ $labels.externaletcd }}{{ end }} -n {{ $labels.namespace }}
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/overrides.md#find-the-overrides-in-force
   - alert: QuorateBlocked
     expr: max by (namespace, etcd) (quorate_etcd_blocked) == 1
@@ -300,7 +302,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} has lost quorum and cannot accept writes.
-      runbook: Check the Quorate condition, and bring back the StatefulSet's pods. Quorate does not repair this cluster. Do not delete any PVC.
+      runbook: Follow the steps in the status to bring back the StatefulSet's pods. Quorate does not repair this cluster. Do not delete a PVC unless the status says that it is safe.
       command: &externaletcd quorate status externaletcd/{{ $labels.externaletcd }} -n {{ $labels.namespace }}
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#restart-or-restore-a-broken-cluster
   - alert: QuorateExternalNotProtected
@@ -309,9 +311,27 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} is not protected from requests that would lose its quorum.
-      runbook: Check the Protected condition. It says whether the StatefulSet is missing, the members are unknown, or the webhook is not asked.
+      runbook: Check the Protected condition. It says whether the StatefulSet is missing or cannot be protected, or the webhook is not asked.
       command: *externaletcd
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#start-the-protection
+  - alert: QuorateExternalPodsCounted
+    expr: max by (namespace, externaletcd) (quorate_externaletcd_members_known) == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Quorate gets no member list from ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }}, so the gate only counts ready pods.
+      runbook: The status says whether the credentials, a certificate or a NetworkPolicy keeps the manager out. Until that is fixed, Quorate does not notice a dead member behind a ready pod, or a lost quorum. The volumes stay protected.
+      command: *externaletcd
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#start-the-protection
+  - alert: QuorateExternalSplit
+    expr: max by (namespace, externaletcd) (quorate_externaletcd_split) == 1
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The pods of ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} have different data, so clients may read from or write to the wrong cluster.
+      runbook: The ClusterSplit condition names each side with its revision. Decide which side has the data to keep, and follow the steps in the status. No volume can be deleted without an override.
+      command: *externaletcd
+      runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#restart-or-restore-a-broken-cluster
   - alert: QuorateExternalMemberUnhealthy
     # Some charts remove a member as it stops, which leaves no unhealthy member. A cluster of one or two has never had a margin.
     expr: >-
@@ -322,7 +342,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: ExternalEtcd {{ $labels.namespace }}/{{ $labels.externaletcd }} has an unhealthy member, or can no longer tolerate a failure.
-      runbook: Check the Ready condition, which names the pods, and then their logs. Restarts and node drains wait if they would lose the quorum.
+      runbook: The status names the pods, the cause and the steps. Restarts and node drains wait if they would lose the quorum.
       command: *externaletcd
       runbook_url: https://github.com/quorate/quorate/blob/main/docs/gate/external.md#what-is-refused
   - alert: QuorateTalosNoQuorum

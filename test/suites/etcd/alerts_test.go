@@ -157,7 +157,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
 	for _, name := range []string{
-		"ExternalNoQuorum", "ExternalNotProtected", "ExternalMemberUnhealthy",
+		"ExternalNoQuorum", "ExternalNotProtected", "ExternalMemberUnhealthy", "ExternalPodsCounted", "ExternalSplit",
 		"BackupLate", "RecordingBehind", "RecordingGap", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished",
 		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections", "VolumeSpaceLow", "DataDisputed", "DataOverwritten", "MergeFailed", "TalosWrongVoters",
 		"RetentionFailed", "SnapshotsExpiring", "ExternalCertificateExpiring", "ExternalClusterReplaced", "ExternalEndpointsOutdated",

@@ -210,6 +210,44 @@ tests:
     eval_time: 40m
     exp_samples: [{labels: '{etcd="orders"}', value: 1}]
   - {expr: 'ALERTS{alertname="QuorateProtectionSkipped"}', eval_time: 62m, exp_samples: []}
+# The alert covers an ExternalEtcd too, and its texts name either kind.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_etcd_override_since_timestamp_seconds{namespace="shop", etcd="orders", annotation="quorate.dev/skip-protection"}', values: -84600x60}
+  - {series: 'quorate_externaletcd_override_since_timestamp_seconds{namespace="shop", externaletcd="milvus"}', values: -84600x60 stale}
+  alert_rule_test:
+  - {alertname: QuorateProtectionSkipped, eval_time: 29m, exp_alerts: []}
+  - alertname: QuorateProtectionSkipped
+    eval_time: 40m
+    exp_alerts:
+    - exp_labels: {namespace: shop, etcd: orders, severity: warning}
+      exp_annotations:
+        summary: Cluster shop/orders has an object whose protection has been turned off for more than a day.
+        runbook: &skipped The status lists each object with quorate.dev/skip-protection, and the command that removes the annotation.
+        command: quorate status etcd/orders -n shop
+        runbook_url: &overrides https://github.com/quorate/quorate/blob/main/docs/gate/overrides.md#find-the-overrides-in-force
+    - exp_labels: {namespace: shop, externaletcd: milvus, severity: warning}
+      exp_annotations:
+        summary: Cluster shop/milvus has an object whose protection has been turned off for more than a day.
+        runbook: *skipped
+        command: quorate status externaletcd/milvus -n shop
+        runbook_url: *overrides
+  promql_expr_test:
+  - {expr: 'ALERTS{externaletcd="milvus"}', eval_time: 62m, exp_samples: []}
+# ExternalEtcds: the manager is kept out of one, and out of another for three minutes. The pods of a third disagree.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_externaletcd_members_known{namespace="shop", externaletcd="blind"}', values: 1x9 0x29 1x10}
+  - {series: 'quorate_externaletcd_members_known{namespace="shop", externaletcd="brief"}', values: 1x13 0x2 1x30}
+  - {series: 'quorate_externaletcd_split{namespace="shop", externaletcd="split"}', values: 0x9 1x29 0x10}
+  promql_expr_test:
+  - {expr: 'ALERTS{namespace="shop"}', eval_time: 9m, exp_samples: []}
+  - expr: count by (alertname, externaletcd, severity) (ALERTS{alertstate="firing", namespace="shop"})
+    eval_time: 16m
+    exp_samples:
+    - {labels: '{alertname="QuorateExternalPodsCounted", externaletcd="blind", severity="warning"}', value: 1}
+    - {labels: '{alertname="QuorateExternalSplit", externaletcd="split", severity="critical"}', value: 1}
+  - {expr: 'ALERTS{namespace="shop"}', eval_time: 45m, exp_samples: []}
 # An Audit rule raises no alert. Of two Etcds without a backup, one gets a backup in time.
 - interval: 1m
   input_series:
