@@ -91,8 +91,8 @@ func TestTheWebhookFailsClosedForOwnObjectsAlone(t *testing.T) {
 	for _, w := range only[*admissionregistrationv1.ValidatingWebhookConfiguration](t).Webhooks {
 		sideEffects := admissionregistrationv1.SideEffectClassNoneOnDryRun // Each records Events, and one reserves deletions.
 		failurePolicy := admissionregistrationv1.Fail
-		// Rolling updates, evictions and requests that only get a warning must pass while the webhook is down.
-		if name, _, _ := strings.Cut(w.Name, "."); slices.Contains([]string{"nodes", "rollouts", "evictions", "warnings"}, name) {
+		// Rolling updates, evictions, scale-outs and requests that only get a warning must pass while the webhook is down.
+		if name, _, _ := strings.Cut(w.Name, "."); slices.Contains([]string{"nodes", "rollouts", "evictions", "updates", "warnings"}, name) {
 			failurePolicy = admissionregistrationv1.Ignore
 		}
 		if *w.FailurePolicy != failurePolicy || *w.MatchPolicy != admissionregistrationv1.Equivalent ||

@@ -136,7 +136,8 @@ func TestRightsOverMembers(t *testing.T) {
 		"serviceaccounts": "get list watch create patch", "poddisruptionbudgets": "get list watch create patch delete",
 		"pods":          "get list watch create patch delete",
 		"pods/eviction": "create", "persistentvolumeclaims": "get list watch create patch delete", "secrets": "get", "etcds/finalizers": "update", "events": "list create patch",
-		"persistentvolumes": "get list patch", "storageclasses": "get list", "nodes": "list", "networkpolicies": "get create patch delete", "resourcequotas": "list",
+		"persistentvolumes": "get list patch", "storageclasses": "get list", "nodes": "list", "resourcequotas": "list",
+		"networkpolicies": "get list create patch delete", "leases": "get list watch",
 	}
 	got := map[string]string{}
 	for _, r := range rules(t)["quorate-etcd"] {

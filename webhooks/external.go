@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	admissionv1 "k8s.io/api/admission/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/internal/base/parallel"
 )
@@ -80,18 +82,15 @@ func (g *Gate) externalEtcdsOnNode(ctx context.Context, node string) (all []affe
 	return all, err
 }
 
-// readExternal returns the variable live of cel/rules/components/shared.yaml. It reads the PVCs by name, because one that was created
-// by hand, as for a restore, lacks the StatefulSet's labels.
-func readExternal(from cel.ClusterReader, b budget, a affected) (map[string]any, error) {
+// readExternal returns the variable live of cel/rules/components/shared.yaml. The status may not know the pods that a request is about.
+func readExternal(from cel.ClusterReader, b budget, a affected, requested []string) (map[string]any, error) {
 	e := a.external
 	targets := []cel.LiveTarget{
 		{Resource: statefulSetResource, Namespace: e.Namespace, Name: e.Spec.StatefulSetRef.Name},
 		{Resource: podResource, Namespace: e.Namespace, Selector: e.Status.StatefulSet.Selector},
 	}
-	for _, member := range e.Status.Members {
-		for _, name := range member.PVCs {
-			targets = append(targets, cel.LiveTarget{Resource: pvcResource, Namespace: e.Namespace, Name: name})
-		}
+	for _, name := range external.KnownPVCs(e, requested...) {
+		targets = append(targets, cel.LiveTarget{Resource: pvcResource, Namespace: e.Namespace, Name: name})
 	}
 	values, errs := make([]any, len(targets)), make([]error, len(targets))
 	parallel.For(len(targets), func(i int) { values[i], errs[i] = from.Read(targets[i]) })
@@ -105,6 +104,21 @@ func readExternal(from cel.ClusterReader, b budget, a affected) (map[string]any,
 	})
 	pvcs := slices.DeleteFunc(values[2:], func(pvc any) bool { return pvc == nil })
 	return map[string]any{"etcd": nil, "external": a.object, "statefulSet": values[0], "pods": pods, "pvcs": pvcs}, nil
+}
+
+// podsOf returns the pod of a request, or those that a StatefulSet wants before and after it.
+func podsOf(r *cel.Request) (names []string) {
+	if r.Resource != statefulSetResource {
+		return []string{metadataString(r.OldObject, "name")}
+	}
+	return append(members.PodNames(statefulSetIn(r.OldObject)), members.PodNames(statefulSetIn(r.Object))...)
+}
+
+// statefulSetIn returns an empty StatefulSet for an object that is none. The rules refuse such a request.
+func statefulSetIn(object map[string]any) *appsv1.StatefulSet {
+	set := &appsv1.StatefulSet{}
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(object, set)
+	return set
 }
 
 // onlyWarning turns the outcome for an ExternalEtcd with the action Warn into an admission.

@@ -2,6 +2,7 @@ package webhooks
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,6 +32,40 @@ type chart struct {
 	pods     []*corev1.Pod
 	// isUp says which members really serve.
 	isUp []bool
+	// notices are those that the manager has answered. onNotice changes the status of that answer.
+	notices  []v1alpha1.ExternalEtcdNotice
+	onNotice func()
+}
+
+// managed is an API server beside a manager that answers each notice at once.
+type managed struct {
+	client.Client
+	chart *chart
+}
+
+func (m managed) Create(ctx context.Context, o client.Object, options ...client.CreateOption) error {
+	defer m.answer(o)
+	return m.Client.Create(ctx, o, options...)
+}
+
+func (m managed) Update(ctx context.Context, o client.Object, options ...client.UpdateOption) error {
+	defer m.answer(o)
+	return m.Client.Update(ctx, o, options...)
+}
+
+func (m managed) answer(o client.Object) {
+	notice, status := reservation.NoticeIn(o.(*coordinationv1.Lease)), &m.chart.external.Status
+	if notice == nil || status.Notice != nil && status.Notice.ID == notice.ID {
+		return
+	}
+	m.chart.notices = append(m.chart.notices, *notice)
+	notice.Checked, status.Notice = true, notice
+	if m.chart.onNotice != nil {
+		m.chart.onNotice()
+	}
+	if err := m.Client.Update(m.chart.t.Context(), m.chart.external); err != nil {
+		m.chart.t.Error(err)
+	}
 }
 
 func newChart(t *testing.T, size int, action v1alpha1.ExternalEtcdAction) *chart {
@@ -75,11 +110,14 @@ func (c *chart) createPod(ordinal int, incarnation string) {
 func (c *chart) refreshStatus() {
 	c.t.Helper()
 	c.external.Status.Members, c.external.Status.MembersCheckedAt = nil, metav1.NewTime(c.now)
+	c.external.Status.Pods, c.external.Status.PodsCheckedAt = nil, metav1.NewTime(c.now)
 	for i, pod := range c.pods {
+		answer := v1alpha1.ExternalEtcdPod{Name: pod.Name, UID: pod.UID, Answer: v1alpha1.AnswerNone, Steady: true}
 		m := v1alpha1.ExternalEtcdMember{EtcdMember: healthyVoter(i), Pod: podName(i), PVCs: []string{"data-" + podName(i)}}
 		if m.Healthy = c.isUp[i]; m.Healthy {
-			m.PodUID = pod.UID
+			m.PodUID, answer.Answer = pod.UID, v1alpha1.AnswerMember
 		}
+		c.external.Status.Pods = append(c.external.Status.Pods, answer)
 		c.external.Status.Members = append(c.external.Status.Members, m)
 	}
 	if err := c.Client.Update(c.t.Context(), c.external); err != nil {
@@ -93,7 +131,7 @@ func (c *chart) ask(review fields) *admissionv1.AdmissionResponse {
 	request := httptest.NewRequestWithContext(c.t.Context(), http.MethodPost, ExternalPath, bytes.NewBufferString(reviewOf(review)))
 	request.Header.Set("Content-Type", "application/json")
 	recorder := httptest.NewRecorder()
-	gateOver(c.t, c.options, c.orders, c.now).ServeHTTP(recorder, request)
+	gateOver(c.t, c.options, managed{c.orders, c}, c.now).ServeHTTP(recorder, request)
 	var answer admissionv1.AdmissionReview
 	if err := json.Unmarshal(recorder.Body.Bytes(), &answer); err != nil || answer.Response == nil {
 		c.t.Fatalf("got the answer %s", recorder.Body)

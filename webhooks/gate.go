@@ -157,9 +157,12 @@ func (g *Gate) verdict(ctx context.Context, b budget, review *reviewRequest) (*a
 		return nil, err
 	}
 	var verdict cel.Verdict
-	if r.IsExternal || disruptionOf(r) != "" {
+	switch {
+	case r.IsExternal && r.Resource == statefulSetResource:
+		verdict, err = g.newDisruptionReview(b, review, r, res).judgeWithNotices(ctx)
+	case r.IsExternal || disruptionOf(r) != "":
 		verdict, err = g.newDisruptionReview(b, review, r, res).judgeAndReserve(ctx)
-	} else {
+	default:
 		verdict, err = g.judged(ctx, b, r, g.connect(ctx, b, r))
 	}
 	if err != nil {

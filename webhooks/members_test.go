@@ -116,7 +116,7 @@ type liveThrough struct {
 func (l liveThrough) Get(ctx context.Context, resource, namespace, name string) (map[string]any, bool, error) {
 	typed := map[string]client.Object{
 		"etcds": &v1alpha1.Etcd{}, nodeResource: &corev1.Node{}, volumeResource: &corev1.PersistentVolume{}, podResource: &corev1.Pod{},
-		pvcResource: &corev1.PersistentVolumeClaim{}, statefulSetResource: &appsv1.StatefulSet{},
+		pvcResource: &corev1.PersistentVolumeClaim{}, statefulSetResource: &appsv1.StatefulSet{}, "externaletcds": &v1alpha1.ExternalEtcd{},
 	}[resource]
 	if err := l.reader.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, typed); err != nil {
 		return nil, false, client.IgnoreNotFound(err)

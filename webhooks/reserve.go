@@ -32,14 +32,16 @@ type disruptionReview struct {
 	resource resource
 	// action is what an admitted request reserves. It is empty if the rules only warn, or do not bind the requester.
 	action reservation.Action
+	// mayWrite is false in the same cases.
+	mayWrite bool
 }
 
 func (g *Gate) newDisruptionReview(b budget, review *reviewRequest, r *cel.Request, res resource) disruptionReview {
 	d := disruptionReview{Gate: g, budget: b, request: r, resource: res, action: disruptionOf(r)}
 	// The rules see the live parent of a Scale, and could not tell that the review was forged.
 	isForged := metadataString(review.OldObject, "uid") != metadataString(r.OldObject, "uid")
-	switch {
-	case g.reservations == nil || review.isOnlyWarned || r.IsController || isForged:
+	switch d.mayWrite = g.reservations != nil && !review.isOnlyWarned && !r.IsController && !isForged; {
+	case !d.mayWrite:
 		d.action = ""
 	case review.wasEviction:
 		d.action = reservation.EvictPod
@@ -157,7 +159,7 @@ func (d disruptionReview) judgeFor(ctx context.Context, etcd affected) (_ cel.Ve
 	}
 	reader := d.connect(ctx, d.budget, r)
 	if r.IsExternal {
-		if r.Live, err = readExternal(reader, d.budget, etcd); err != nil {
+		if r.Live, err = readExternal(reader, d.budget, etcd, podsOf(r)); err != nil {
 			return cel.Verdict{}, c, d.withOverride(err)
 		}
 		if set, _ := r.Live["statefulSet"].(map[string]any); r.Resource == statefulSetResource {

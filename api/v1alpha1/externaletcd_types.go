@@ -215,6 +215,13 @@ type ExternalEtcdPod struct {
 	// +optional
 	Steady bool `json:"steady,omitempty"`
 
+	// dataUID is the UID of the pod's newest PVC, or of the pod if its data is
+	// ephemeral. The fields below are forgotten when it changes.
+	// +optional
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=64
+	DataUID types.UID `json:"dataUID,omitempty"`
+
 	// clusterID is the cluster that the pod last answered for.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`
@@ -229,8 +236,8 @@ type ExternalEtcdPod struct {
 	Revision int64 `json:"revision,omitempty"`
 
 	// diverged is true if the pod has other data than the protected cluster: it has
-	// another cluster ID, or its cluster has gone back to a lower revision. No
-	// volume can be deleted while a pod has diverged.
+	// another cluster ID, or its cluster has gone back to a lower revision. Its
+	// volume cannot be deleted, and no other can while the StatefulSet wants the pod.
 	// +optional
 	Diverged bool `json:"diverged,omitempty"`
 }
@@ -344,7 +351,7 @@ type ExternalEtcdList struct {
 
 // Conditions of an ExternalEtcd.
 const (
-	// ConditionProtected is True while the API server asks the webhook about the cluster's objects, and the members are known.
+	// ConditionProtected is True while the API server asks the webhook about the cluster's objects.
 	ConditionProtected = "Protected"
 	// ConditionMembersUnmatched is True while etcd lists a member that belongs to no pod of the StatefulSet, and absent otherwise.
 	ConditionMembersUnmatched = "MembersUnmatched"
@@ -358,7 +365,7 @@ const (
 	ReasonOnlyWarning = "OnlyWarning"
 	// ReasonNotRouted means that the API server does not ask the webhook about the cluster's objects.
 	ReasonNotRouted = "NotRouted"
-	// ReasonMembersUnknown means that etcd gives no member list, so that only the volumes are protected.
+	// ReasonMembersUnknown means that etcd gives no member list, and is not known to have lost its quorum.
 	ReasonMembersUnknown = "MembersUnknown"
 	// ReasonStatefulSetUnusable means that the StatefulSet is missing, or cannot be protected.
 	ReasonStatefulSetUnusable = "StatefulSetUnusable"

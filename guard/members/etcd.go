@@ -24,6 +24,7 @@ func (l *list) observeEtcd() {
 		l.Replicas = int(*l.Etcd.Spec.Replicas)
 	}
 	l.Voters = len(l.foreign) + count(l.own, func(e *entry) bool { return e.Votes })
+	l.ListedVoters = l.Voters
 
 	reachesEtcd := slices.ContainsFunc(slices.Concat(l.own, l.foreign), (*entry).isListedHealthy)
 	hasReadyPod := slices.ContainsFunc(l.own, (*entry).isReady)

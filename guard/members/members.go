@@ -42,16 +42,30 @@ type Cluster struct {
 	Replicas  int  `json:"replicas"`
 	// Voters is the number of which a quorum is the majority.
 	Voters int `json:"voters"`
+	// ListedVoters is how many of those the status lists.
+	ListedVoters int `json:"listedVoters"`
 	// IsBlind is set if the manager has no current member list of an ExternalEtcd.
 	IsBlind bool `json:"isBlind"`
 	// IsQuorumLost is set if so many voters are known to be down that the others are no quorum.
 	IsQuorumLost bool `json:"isQuorumLost"`
+	// IsSplit is set while a pod of an ExternalEtcd has other data than the protected cluster.
+	IsSplit bool `json:"isSplit"`
 	// IsTooSmall is set for one or two members, which can never spare one.
 	IsTooSmall bool `json:"isTooSmall"`
 	// IsGrowing is set while an Etcd may have voters that its status does not list.
 	IsGrowing bool `json:"isGrowing"`
 	// RisksData is set if the request destroys a volume, even one of no known member, or a pod that its data would not outlast.
 	RisksData bool `json:"risksData"`
+	// NewPods are the pods that a scale-out of an ExternalEtcd's StatefulSet adds.
+	NewPods []NewPod `json:"newPods"`
+}
+
+// NewPod is a pod that a request adds.
+type NewPod struct {
+	Name    string `json:"name"`
+	HasData bool   `json:"hasData"`
+	// FormsOwnCluster is set if the pod's settings show that it does not join a cluster when it starts without data.
+	FormsOwnCluster bool `json:"formsOwnCluster"`
 }
 
 // Member is a voter or a pod.
@@ -78,6 +92,11 @@ type Member struct {
 	// LooksReady is set if the pod is ready, or waits only for the other voters.
 	LooksReady bool `json:"looksReady"`
 
+	// HasData is set if the member has a volume, or a pod that may have written without one.
+	HasData bool `json:"hasData"`
+	// IsDiverged is set if that data is known not to be the protected cluster's.
+	IsDiverged bool `json:"isDiverged"`
+
 	// IsTarget is set if the request stops the member's pod, or deletes its volume.
 	IsTarget bool `json:"isTarget"`
 	// IsDisrupted is set if the request takes the member from the cluster. One that is down is lost to it already, but its data is not.
@@ -95,6 +114,13 @@ type entry struct {
 	voter *v1alpha1.ExternalEtcdMember
 	pod   *corev1.Pod
 	pvcs  []*corev1.PersistentVolumeClaim
+	// answer is what this run of an ExternalEtcd's pod has told the manager. isUnasked is set if the status is about another run, or old.
+	answer    v1alpha1.ExternalEtcdPod
+	isUnasked bool
+}
+
+func newEntry(m Member) *entry {
+	return &entry{Member: m, answer: v1alpha1.ExternalEtcdPod{Answer: v1alpha1.AnswerNone}}
 }
 
 // list is the work of one call of Of.
@@ -111,7 +137,7 @@ type list struct {
 
 // Of returns the members of a cluster.
 func Of(s *State) Cluster {
-	l := &list{State: s, Cluster: Cluster{Members: []Member{}}}
+	l := &list{State: s, Cluster: Cluster{Members: []Member{}, NewPods: []NewPod{}}}
 	switch {
 	case s.External != nil:
 		l.observeExternal()
@@ -120,6 +146,7 @@ func Of(s *State) Cluster {
 	}
 	l.IsTooSmall = l.Replicas <= 2 && l.Voters <= 2
 	for _, e := range slices.Concat(l.own, l.foreign) {
+		e.HasData = l.hasData(e)
 		l.Members = append(l.Members, e.Member)
 	}
 	return l.Cluster
@@ -129,7 +156,8 @@ func Of(s *State) Cluster {
 func (l *list) match(listed []v1alpha1.ExternalEtcdMember) {
 	for i := range listed {
 		voter := &listed[i]
-		e := &entry{Member: Member{Name: voter.Pod, ID: voter.ID, Votes: true, IsForeign: voter.Pod == ""}, voter: voter}
+		e := newEntry(Member{Name: voter.Pod, ID: voter.ID, Votes: true, IsForeign: voter.Pod == ""})
+		e.voter = voter
 		switch {
 		case voter.Role != v1alpha1.RoleVoter:
 		case e.IsForeign:
@@ -155,7 +183,7 @@ func (l *list) match(listed []v1alpha1.ExternalEtcdMember) {
 func (l *list) entryOf(pod string) *entry {
 	i := slices.IndexFunc(l.own, func(e *entry) bool { return e.Name == pod })
 	if i < 0 {
-		i, l.own = len(l.own), append(l.own, &entry{Member: Member{Name: pod}})
+		i, l.own = len(l.own), append(l.own, newEntry(Member{Name: pod}))
 	}
 	return l.own[i]
 }

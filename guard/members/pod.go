@@ -52,3 +52,11 @@ func (l *list) holdsLastMount(e *entry) bool {
 	return e.isStaying() &&
 		(e.hasDeletedPVC() || l.isEphemeral && !e.isInPhase(corev1.PodPending) || e.hasDeletedVolume() && e.isInPhase(corev1.PodRunning))
 }
+
+func (l *list) hasData(e *entry) bool {
+	isBound := func(pvc *corev1.PersistentVolumeClaim) bool { return pvc.Status.Phase != corev1.ClaimPending }
+	if l.isEphemeral || len(l.claimTemplates) == 0 {
+		return e.pod != nil && !e.isInPhase(corev1.PodPending)
+	}
+	return slices.ContainsFunc(e.pvcs, isBound)
+}

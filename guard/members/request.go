@@ -8,6 +8,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/startup"
 )
 
 // Request is the update or the deletion of a pod, a PVC, a PersistentVolume, a Node or a StatefulSet.
@@ -47,7 +50,8 @@ func (l *list) applyRequest() {
 		if l.Request.isForVolume() {
 			e.IsDisrupted, e.LosesData = l.RisksData, l.RisksData
 		} else {
-			e.IsDisrupted, e.LosesData = e.MayServe, l.holdsLastMount(e)
+			changed, isScaled := l.Request.New.(*appsv1.StatefulSet)
+			e.IsDisrupted, e.LosesData = e.MayServe, l.holdsLastMount(e) || isScaled && deletesScaledPVCs(changed)
 			l.RisksData = l.RisksData || e.LosesData
 		}
 	}
@@ -66,13 +70,36 @@ func (l *list) isTarget(e *entry) bool {
 		return e.pod != nil && e.pod.Spec.NodeName == old.Name && stopsPod(old, changed, e.pod)
 	case *appsv1.StatefulSet:
 		changed, _ := l.Request.New.(*appsv1.StatefulSet)
-		if changed == nil || wants(changed, e.Name) || l.StatefulSet == nil && e.pod == nil {
+		if changed == nil || wants(changed, e.Name) || e.pod == nil && (l.StatefulSet == nil || !e.Votes && l.isCondemned(e)) {
 			return false
 		}
 		// A changed retention policy also applies to the pods that are still stopping.
 		return !l.isCondemned(e) || deletesScaledPVCs(changed) && !deletesScaledPVCs(old)
 	}
 	return false
+}
+
+// listNewPods takes every pod of a new StatefulSet for new, unless it exists already.
+func (l *list) listNewPods() {
+	changed, isScaled := l.Request.New.(*appsv1.StatefulSet)
+	if !isScaled {
+		return
+	}
+	for _, name := range PodNames(changed) {
+		exists := slices.ContainsFunc(l.Pods, func(pod *corev1.Pod) bool { return pod.Name == name })
+		if !exists && (l.StatefulSet == nil || !wants(l.StatefulSet, name)) {
+			hasData := l.hasData(&entry{pvcs: l.pvcsOf(name)})
+			l.NewPods = append(l.NewPods, NewPod{Name: name, HasData: hasData, FormsOwnCluster: startup.FormsOwnCluster(changed, name)})
+		}
+	}
+}
+
+// PodNames returns the names of the pods that a StatefulSet wants, as far as an ExternalEtcd can have them.
+func PodNames(set *appsv1.StatefulSet) (names []string) {
+	for i := range min(replicasOf(set), v1alpha1.MaxExternalMembers) {
+		names = append(names, set.Name+"-"+strconv.Itoa(firstOrdinal(set)+i))
+	}
+	return names
 }
 
 // stopsPod reports whether Kubernetes deletes a pod after a change of its Node. changed is nil for a deletion.

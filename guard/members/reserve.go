@@ -55,7 +55,7 @@ func (s *State) reservedObject(c Cluster, m Member) types.UID {
 		}
 	case *corev1.Pod:
 		// A chart's member may be up before the status says so.
-		if pod == old.UID && (m.IsDisrupted || c.IsExternal && !c.IsBlind) {
+		if pod == old.UID && (m.IsDisrupted || c.IsExternal) {
 			return pod
 		}
 	case *corev1.PersistentVolumeClaim:

@@ -450,11 +450,17 @@ spec:
                       minLength: 1
                       pattern: ^[1-9a-f][0-9a-f]*$
                       type: string
+                    dataUID:
+                      description: |-
+                        dataUID is the UID of the pod's newest PVC, or of the pod if its data is
+                        ephemeral. The fields below are forgotten when it changes.
+                      maxLength: 64
+                      type: string
                     diverged:
                       description: |-
                         diverged is true if the pod has other data than the protected cluster: it has
-                        another cluster ID, or its cluster has gone back to a lower revision. No
-                        volume can be deleted while a pod has diverged.
+                        another cluster ID, or its cluster has gone back to a lower revision. Its
+                        volume cannot be deleted, and no other can while the StatefulSet wants the pod.
                       type: boolean
                     memberID:
                       description: memberID is the member that the pod last answered

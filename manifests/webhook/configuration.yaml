@@ -122,7 +122,7 @@ webhooks:
       path: /gate
       port: 443
 # These webhooks protect the objects of ExternalEtcds. They match no request until the manager lists those objects in them.
-# Rolling updates, evictions and whatever only gets a warning pass while the webhook is down.
+# Rolling updates, evictions, scale-outs, new pod templates and whatever only gets a warning pass while the webhook is down.
 - name: pods.external.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: Fail
@@ -160,6 +160,18 @@ webhooks:
       path: /gate/external
       port: 443
 - name: evictions.external.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Ignore
+  matchPolicy: Equivalent
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate/external
+      port: 443
+- name: updates.external.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: Ignore
   matchPolicy: Equivalent

@@ -19,28 +19,23 @@ type answer struct {
 	pod *corev1.Pod
 	url string
 	err error
+	// kind sums up the answer, and last is what the status had about the pod.
+	kind v1alpha1.PodAnswer
+	last v1alpha1.ExternalEtcdPod
+	// isDiverged is set if the pod has other data than the protected cluster.
+	isDiverged bool
 }
 
+func (a answer) hasList() bool { return len(a.Members) > 0 }
+
+// isFrom is false for a diverged pod, which may have the IDs of the member that it once was.
 func (a answer) isFrom(cluster, member uint64) bool {
-	return a.ClusterID == cluster && a.MemberID == member
+	return a.ClusterID == cluster && a.MemberID == member && !a.isDiverged
 }
 
-// choose returns the member list that most pods are part of, or nil if no pod has given one. A pod that has lost its disk may have
-// formed a cluster of its own, so another cluster than the known one needs a majority of the pods.
-func choose(answers []answer, known v1alpha1.HexID) (best *answer) {
-	most := 0
-	for i, list := range answers {
-		parts := 0
-		for _, a := range answers {
-			if slices.ContainsFunc(list.Members, func(m etcd.Listed) bool { return a.isFrom(list.ClusterID, m.ID) }) {
-				parts++
-			}
-		}
-		if parts > most && (known == "" || known == etcd.FormatID(list.ClusterID) || 2*parts > len(answers)) {
-			best, most = &answers[i], parts
-		}
-	}
-	return best
+// lists reports whether another answer comes from a member in the list.
+func (a answer) lists(other answer) bool {
+	return a.ClusterID == other.ClusterID && slices.ContainsFunc(a.Members, func(m etcd.Listed) bool { return m.ID == other.MemberID })
 }
 
 // matchPods returns the pod of each member that has one, by the member's ID. No pod has two members. A member that is down is matched

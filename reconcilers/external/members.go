@@ -14,21 +14,25 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/startup"
 	"github.com/quorate/quorate/internal/admission/external"
 	backup "github.com/quorate/quorate/internal/backup/external"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 const (
 	// probeTimeout outlasts an election. A member that takes longer is not counted on.
 	probeTimeout = 3 * time.Second
-	viewTimeout  = 8 * time.Second
+	// hurriedTimeout replaces it while the webhook holds a request for the check.
+	hurriedTimeout = time.Second
+	viewTimeout    = 8 * time.Second
 	// renewEvery is half of the time for which admission believes a status.
 	renewEvery = 30 * time.Second
-	// unknownAfter keeps an election or a slow moment from lifting the protection of the pods.
+	// unknownAfter keeps an election or a slow moment from making the gate count pods instead of members.
 	unknownAfter = 10 * time.Second
 )
 
@@ -37,33 +41,28 @@ var (
 	errMembersChanged = errors.New("the member list has changed during the check")
 )
 
-// access is how the manager logs in to a cluster.
-type access struct {
-	// source identifies the Secret's version and the scheme.
-	source      string
-	credentials backup.Credentials
-}
-
 // readMembers asks every pod by itself, because one that is cut off, or that has lost its disk, gives another answer than the rest.
 func (c *check) readMembers(ctx context.Context) error {
-	secret, err := c.readSecret(ctx)
-	if err != nil {
+	if c.object.Status.StatefulSet == nil {
+		return nil
+	}
+	if err := c.readCredentials(ctx); err != nil {
 		return err
 	}
-	answers, hosts := make([]answer, len(c.pods)), map[string][]netip.Addr{}
-	for i := range c.pods {
-		url, host := clientURL(&c.pods[i], len(secret.Data[corev1.ServiceAccountRootCAKey])+len(secret.Data[corev1.TLSCertKey]) > 0)
-		answers[i] = answer{pod: &c.pods[i], url: url, err: errNoAddress}
-		if address, err := netip.ParseAddr(c.pods[i].Status.PodIP); err == nil && c.pods[i].Status.Phase == corev1.PodRunning {
-			answers[i].err, hosts[host] = nil, []netip.Addr{address}
-		}
-	}
-	if len(answers) > 0 && c.failure.credentials == nil {
-		c.ask(ctx, answers, hosts, secret)
+	answers := c.askPods(ctx)
+	status := &c.object.Status
+	before := identity{status.ClusterID, status.Revision}
+	known, isReplaced := sortOut(before, answers, c.wantedPods())
+	if chosen := choose(answers); chosen != nil {
+		c.readView(ctx, chosen, answers)
 	}
 	if c.failure.answers = answers; errors.Is(c.failure.view, errMembersChanged) {
 		c.AgainWithin(soonest)
 		return cycle.ErrOver
+	}
+	status.ClusterID, status.Revision = known.id, known.revision
+	if c.recordPods(answers, isReplaced); isReplaced {
+		c.replaced = &before
 	}
 	if c.view == nil {
 		c.recordSilence()
@@ -72,65 +71,65 @@ func (c *check) readMembers(ctx context.Context) error {
 	return c.recordMembers(ctx, answers)
 }
 
-// readSecret returns an empty Secret if there is none.
-func (c *check) readSecret(ctx context.Context) (*corev1.Secret, error) {
-	name := c.object.Spec.CredentialsRef.Name
-	if name == "" {
-		return &corev1.Secret{}, nil
-	}
-	secret, err := cycle.Get[corev1.Secret](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: name})
-	if secret == nil {
-		c.failure.credentials = errors.New("there is no Secret " + name)
-		return &corev1.Secret{}, err
-	}
-	if secret.Data == nil { // A nil map stands for no Secret.
-		secret.Data = map[string][]byte{}
-	}
-	return secret, nil
+func (c *check) options(url string, timeout time.Duration) etcd.Options {
+	o := c.credentials.Options(url)
+	o.Hosts, o.CallTimeout = c.hosts, timeout
+	return o
 }
 
-func (c *check) credentials(secret *corev1.Secret, url string) (backup.Credentials, error) {
-	scheme, _, _ := strings.Cut(url, ":")
-	key, a := client.ObjectKeyFromObject(c.object), access{source: scheme + " " + string(secret.UID) + " " + secret.ResourceVersion}
-	if known, ok := c.reconciler.logins.Load(key); ok && known.(access).source == a.source {
-		return known.(access).credentials, nil
+func (c *check) askPods(ctx context.Context) []answer {
+	answers := make([]answer, len(c.pods))
+	c.hosts = map[string][]netip.Addr{}
+	for i := range c.pods {
+		pod := &c.pods[i]
+		url, host := startup.ClientURL(pod, backup.HasCertificates(c.secret))
+		answers[i] = answer{pod: pod, url: url, err: errNoAddress, kind: v1alpha1.AnswerNone, last: c.lastOf(pod.Name)}
+		if address, err := netip.ParseAddr(pod.Status.PodIP); err == nil && pod.Status.Phase == corev1.PodRunning {
+			answers[i].err, c.hosts[host] = nil, []netip.Addr{address}
+		}
 	}
-	var err error
-	if a.credentials, err = backup.ParseCredentials(secret.Data, []string{url}); err == nil {
-		c.reconciler.logins.Store(key, a)
-	}
-	return a.credentials, err
-}
-
-// ask fills in the answers, and sets the view or the failure.
-func (c *check) ask(ctx context.Context, answers []answer, hosts map[string][]netip.Addr, secret *corev1.Secret) {
-	credentials, err := c.credentials(secret, answers[0].url)
-	if c.failure.credentials = err; err != nil {
-		return
-	}
-	c.expiry = credentials.ExpiryProblem(secret.Name, c.reconciler.Clock.Now())
-	options := func(url string, timeout time.Duration) etcd.Options {
-		o := credentials.Options(url)
-		o.Hosts, o.CallTimeout = hosts, timeout
-		return o
+	timeout := probeTimeout
+	if awaitsCheck(c.object) {
+		timeout = hurriedTimeout
 	}
 	parallel.For(len(answers), func(i int) {
-		if a := &answers[i]; a.err == nil {
-			a.ProbeResult, a.err = c.reconciler.probe(ctx, options(a.url, probeTimeout))
+		if answers[i].err == nil {
+			c.askPod(ctx, &answers[i], timeout)
 		}
 	})
-	chosen := choose(answers, c.object.Status.ClusterID)
-	if chosen == nil {
-		if i := slices.IndexFunc(answers, func(a answer) bool { return a.err == nil }); i >= 0 {
-			c.failure.view = errors.New("pod " + answers[i].pod.Name + " belongs to another cluster than before")
-		}
+	return answers
+}
+
+// askPod falls back on the question whether the member has a leader, which needs neither credentials nor a quorum.
+func (c *check) askPod(ctx context.Context, a *answer, timeout time.Duration) {
+	if a.err = c.failure.credentials; a.err == nil {
+		a.ProbeResult, a.err = c.reconciler.probe(ctx, c.options(a.url, timeout))
+	}
+	if a.err == nil || errors.Is(a.err, etcd.ErrLearner) {
+		a.kind = v1alpha1.AnswerMember
 		return
 	}
+	if errors.Is(a.err, etcd.ErrUnreached) {
+		return
+	}
+	switch hasLeader, own, err := c.reconciler.hasLeader(ctx, c.options(a.url, hurriedTimeout)); {
+	case err != nil:
+	case !hasLeader:
+		a.kind, a.ProbeResult = v1alpha1.AnswerNoLeader, own
+	case c.failure.credentials != nil || login.IsDenied(a.err):
+		a.kind, a.ProbeResult = v1alpha1.AnswerDenied, own
+	}
+}
+
+// readView sets the view or the failure.
+func (c *check) readView(ctx context.Context, chosen *answer, answers []answer) {
 	pods := matchPods(c.object, chosen, answers)
-	o := options(chosen.url, viewTimeout)
-	o.ClusterID, o.SharedURLs = chosen.ClusterID, true
+	o := c.options(chosen.url, viewTimeout)
+	// Each pod has its own scheme, and the client uses TLS only for an https URL.
+	o.ClusterID, o.SharedURLs, o.TLS = chosen.ClusterID, true, c.credentials.Options("https://").TLS
 	o.Locate = func(m guard.Member, published []string) []string {
-		if i := slices.IndexFunc(answers, func(a answer) bool { return a.isFrom(chosen.ClusterID, m.ID) }); i >= 0 {
+		isOwn := func(a answer) bool { return a.kind == v1alpha1.AnswerMember && a.isFrom(chosen.ClusterID, m.ID) }
+		if i := slices.IndexFunc(answers, isOwn); i >= 0 {
 			return []string{answers[i].url}
 		}
 		scheme, _, _ := strings.Cut(chosen.url, ":")
@@ -154,13 +153,13 @@ func (c *check) ask(ctx context.Context, answers []answer, hosts map[string][]ne
 func (c *check) recordMembers(ctx context.Context, answers []answer) error {
 	status, now := &c.object.Status, metav1.NewTime(c.reconciler.Clock.Now()).Rfc3339Copy()
 	before := status.Members
-	status.ClusterID, status.Members, status.Endpoints = etcd.FormatID(c.view.ClusterID), nil, nil
+	status.Members, status.Endpoints = nil, nil
 	pods := map[v1alpha1.HexID]string{}
 	for id, pod := range c.podsOfMembers {
 		pods[etcd.FormatID(id)] = pod
 	}
 	// Admission counts on an unready pod only if its member was checked after the pod had become unready.
-	isDue := now.Sub(status.MembersCheckedAt.Time).Abs() >= renewEvery-usual || slices.ContainsFunc(answers, func(a answer) bool {
+	isDue := isRenewalDue(status.MembersCheckedAt, now) || slices.ContainsFunc(answers, func(a answer) bool {
 		return a.err == nil && slices.ContainsFunc(a.pod.Status.Conditions, func(c corev1.PodCondition) bool {
 			return c.Type == corev1.PodReady && c.Status != corev1.ConditionTrue && !c.LastTransitionTime.Before(&status.MembersCheckedAt)
 		})
@@ -171,7 +170,7 @@ func (c *check) recordMembers(ctx context.Context, answers []answer) error {
 		if m.Pod != "" {
 			m.PVCs = external.PVCsOf(c.object, m.Pod)
 		}
-		if i := slices.IndexFunc(answers, func(a answer) bool { return a.pod.Name == m.Pod }); i >= 0 {
+		if i := slices.IndexFunc(answers, func(a answer) bool { return a.pod.Name == m.Pod && !a.isDiverged }); i >= 0 {
 			if status.Endpoints = append(status.Endpoints, v1alpha1.URL(answers[i].url)); m.Healthy {
 				m.PodUID = answers[i].pod.UID
 			}
@@ -193,12 +192,8 @@ func (c *check) recordMembers(ctx context.Context, answers []answer) error {
 
 // isVolumeDeleted is read at least at each renewal, which is sooner than the reservation of a volume's deletion ends.
 func (c *check) isVolumeDeleted(ctx context.Context, pvcs []string) (bool, error) {
-	for _, name := range pvcs {
-		pvc, err := cycle.Get[corev1.PersistentVolumeClaim](ctx, c.reconciler.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: name})
-		if err != nil {
-			return false, err
-		}
-		if pvc == nil || pvc.Spec.VolumeName == "" {
+	for _, pvc := range c.pvcs {
+		if !slices.Contains(pvcs, pvc.Name) || pvc.Spec.VolumeName == "" {
 			continue
 		}
 		if !pvc.DeletionTimestamp.IsZero() {

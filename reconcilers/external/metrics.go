@@ -10,11 +10,12 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/members"
 )
 
 // Metrics are those of ExternalEtcds. Nil Metrics record nothing.
 type Metrics struct {
-	quorate, protected, margin, unhealthy, unmatched *prometheus.GaugeVec
+	quorate, protected, margin, unhealthy, unmatched, known, split *prometheus.GaugeVec
 }
 
 // NewMetrics registers the metrics.
@@ -31,6 +32,9 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		unhealthy: gauge("quorate_externaletcd_unhealthy_members", "Number of unhealthy members. It is absent while the members are unknown."),
 		unmatched: gauge("quorate_externaletcd_unmatched_members",
 			"Number of members that belong to no pod of the StatefulSet. It is absent while the members are unknown."),
+		known: gauge("quorate_externaletcd_members_known",
+			"0 while the manager gets no member list, so that admission counts pods instead, and otherwise 1. It is absent without a quorum."),
+		split: gauge("quorate_externaletcd_split", "1 while the pods answer for different clusters, and otherwise 0."),
 	}
 	for _, collector := range m.all() {
 		if err := registry.Register(collector); err != nil {
@@ -41,10 +45,10 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 }
 
 func (m *Metrics) all() []*prometheus.GaugeVec {
-	return []*prometheus.GaugeVec{m.quorate, m.protected, m.margin, m.unhealthy, m.unmatched}
+	return []*prometheus.GaugeVec{m.quorate, m.protected, m.margin, m.unhealthy, m.unmatched, m.known, m.split}
 }
 
-func (m *Metrics) observe(e *v1alpha1.ExternalEtcd) {
+func (m *Metrics) observe(e *v1alpha1.ExternalEtcd, cluster members.Cluster) {
 	if m == nil {
 		return
 	}
@@ -77,6 +81,9 @@ func (m *Metrics) observe(e *v1alpha1.ExternalEtcd) {
 	set(m.margin, isKnown, healthyVoters-guard.Quorum(voters))
 	set(m.unhealthy, isKnown, unhealthy)
 	set(m.unmatched, isKnown, unmatched)
+	flags := map[bool]int{true: 1}
+	set(m.known, quorate.Status != metav1.ConditionFalse && e.Status.StatefulSet != nil, flags[isKnown])
+	set(m.split, true, flags[cluster.IsSplit])
 }
 
 func (m *Metrics) forget(key types.NamespacedName) {

@@ -4,11 +4,13 @@ package external
 
 import (
 	"context"
+	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/tools/events"
@@ -16,9 +18,13 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/members"
+	backup "github.com/quorate/quorate/internal/backup/external"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -36,11 +42,14 @@ type Reconciler struct {
 	Metrics *Metrics
 
 	router *router
-	// probe and view are the calls to etcd.
-	probe func(context.Context, etcd.Options) (etcd.ProbeResult, error)
-	view  func(context.Context, etcd.Options) (*etcd.View, error)
+	// These are the calls to etcd.
+	probe     func(context.Context, etcd.Options) (etcd.ProbeResult, error)
+	hasLeader func(context.Context, etcd.Options) (bool, etcd.ProbeResult, error)
+	view      func(context.Context, etcd.Options) (*etcd.View, error)
 	// logins has the last access of each ExternalEtcd, by its key. Reusing it spares etcd a password hash for each check.
 	logins sync.Map
+	// surroundings has the last *surroundings of each ExternalEtcd, by its key.
+	surroundings sync.Map
 }
 
 const (
@@ -60,8 +69,20 @@ type check struct {
 	// set is nil if the StatefulSet is missing or cannot be protected.
 	set  *appsv1.StatefulSet
 	pods []corev1.Pod
+	pvcs []*corev1.PersistentVolumeClaim
+	// surroundings is nil if set is, or if they could not be read.
+	surroundings *surroundings
 	// unusable is what is wrong with the StatefulSet.
 	unusable v1alpha1.Problem
+	// secret has the data of spec.credentialsRef, with the CA of spec.caRef.
+	secret      map[string][]byte
+	credentials backup.Credentials
+	// hosts has the addresses of the running pods.
+	hosts map[string][]netip.Addr
+	// replaced is the cluster that was protected until this check, or nil.
+	replaced *identity
+	// cluster is the list on which admission will decide once the status is written.
+	cluster members.Cluster
 	// view is nil if there is no member list, and failure then says why.
 	view    *etcd.View
 	failure failure
@@ -80,7 +101,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, err
 	}
 	if object == nil {
-		r.logins.Delete(request.NamespacedName) //nolint:forbidigo // This is a map in memory.
+		r.logins.Delete(request.NamespacedName)       //nolint:forbidigo // This is a map in memory.
+		r.surroundings.Delete(request.NamespacedName) //nolint:forbidigo // So is this.
 		r.Metrics.forget(request.NamespacedName)
 		r.router.wake()
 		return reconcile.Result{}, nil
@@ -91,6 +113,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	c := &check{Frame: cycle.New(object, options), reconciler: r, object: object}
 	return c.Result(cycle.Steps{
 		{"read the StatefulSet", c.readStatefulSet}, // The pods are read before etcd, so that a member's health belongs to their UIDs.
+		{"read the PVCs", c.readPVCs},
 		{"read the members", c.readMembers},
 		{"status", c.writeStatus},
 	}.Run(ctx))
@@ -98,11 +121,13 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 
 func (c *check) writeStatus(ctx context.Context) error {
 	outcome, isCurrent := c.reconciler.router.outcomeOf(c.object)
+	c.answerNotice()
+	c.cluster = c.listMembers()
 	c.report(outcome, isCurrent)
 	if err := c.WriteStatus(ctx); err != nil {
 		return err
 	}
-	c.reconciler.Metrics.observe(c.object)
+	c.reconciler.Metrics.observe(c.object, c.cluster)
 	c.AgainWithin(usual)
 	ready := meta.FindStatusCondition(c.object.Status.Conditions, v1alpha1.ConditionReady)
 	isNew := c.reconciler.Clock.Since(ready.LastTransitionTime.Time) < unsettledFor
@@ -116,19 +141,36 @@ func (c *check) writeStatus(ctx context.Context) error {
 	return nil
 }
 
+func (c *check) listMembers() members.Cluster {
+	state := &members.State{External: c.object, StatefulSet: c.set, PVCs: c.pvcs, Now: c.reconciler.Clock.Now()}
+	for i := range c.pods {
+		state.Pods = append(state.Pods, &c.pods[i])
+	}
+	return members.Of(state)
+}
+
 // The workers are many, since they wait for etcd most of the time.
 var workers = cycle.Workers{All: 32, PerNamespace: 16, FirstRetry: 500 * time.Millisecond, LastRetry: usual}
 
+// A conflict with a check must not use up the time for which the webhook waits.
+var noticeWorkers = cycle.Workers{All: 8, PerNamespace: 4, FirstRetry: 10 * time.Millisecond, LastRetry: usual}
+
 // Setup lets the manager run the reconciler. configuration names the ValidatingWebhookConfiguration, and controller is the manager's user.
 func (r *Reconciler) Setup(m ctrl.Manager, configuration, controller string) (err error) {
-	r.probe, r.view = etcd.Probe, readView
+	r.probe, r.hasLeader, r.view = etcd.Probe, etcd.HasLeader, readView
 	if r.router, err = newRouter(r, configuration, controller); err != nil {
 		return err
 	}
 	if err := m.Add(r.router); err != nil {
 		return err
 	}
-	b := ctrl.NewControllerManagedBy(m).Named("externaletcd").For(&v1alpha1.ExternalEtcd{}, builder.WithPredicates(cycle.Edited()))
+	owner := handler.EnqueueRequestForOwner(m.GetScheme(), m.GetRESTMapper(), &v1alpha1.ExternalEtcd{})
+	notices := ctrl.NewControllerManagedBy(m).Named("externaletcd-notices").Watches(&coordinationv1.Lease{}, owner)
+	if err := noticeWorkers.Complete(notices, reconcile.Func(r.copyNotice), "notices"); err != nil {
+		return err
+	}
+	isDue := predicate.Or(cycle.Edited(), predicate.Funcs{UpdateFunc: getsNotice})
+	b := ctrl.NewControllerManagedBy(m).Named("externaletcd").For(&v1alpha1.ExternalEtcd{}, builder.WithPredicates(isDue))
 	return workers.Complete(b, r, "ExternalEtcds")
 }
 

@@ -41,6 +41,7 @@ spec:
   serviceName: peers
   selector: {matchLabels: {app: etcd}}
   template:
+    metadata: {labels: {app: etcd}}
     spec:
       serviceAccountName: etcd
       imagePullSecrets: [{name: registry}]
@@ -65,6 +66,8 @@ type world struct {
 	failures map[string]error
 	// strays has the answers of pods that have formed another cluster.
 	strays map[string]etcd.ProbeResult
+	// revision is that of the other pods.
+	revision int64
 }
 
 var key = types.NamespacedName{Namespace: "shop", Name: "milvus"}
@@ -94,10 +97,14 @@ func newWorld(t *testing.T) *world {
 		objects = append(objects,
 			&corev1.Pod{
 				ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, UID: types.UID("uid-" + name), Labels: map[string]string{"app": "etcd"}},
-				Spec:       corev1.PodSpec{Subdomain: "peers"}, Status: corev1.PodStatus{Phase: corev1.PodRunning, PodIP: fmt.Sprint("192.0.2.", i)},
+				Spec:       corev1.PodSpec{Subdomain: "peers"},
+				Status: corev1.PodStatus{Phase: corev1.PodRunning, PodIP: fmt.Sprint("192.0.2.", i), Conditions: []corev1.PodCondition{
+					{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(w.clock.Now().Add(-time.Hour))},
+				}},
 			},
 			&corev1.PersistentVolumeClaim{
-				ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "disk-" + name}, Spec: corev1.PersistentVolumeClaimSpec{VolumeName: name},
+				ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "disk-" + name, UID: types.UID("disk-" + name)},
+				Spec:       corev1.PersistentVolumeClaimSpec{VolumeName: name},
 			},
 			&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: name}})
 	}
@@ -107,7 +114,7 @@ func newWorld(t *testing.T) *world {
 	must(t, err)
 	w.Reconciler = &Reconciler{
 		Client: api, Live: api, Events: events.NewFakeRecorder(100), Clock: w.clock, Log: logr.Discard(), Metrics: metrics,
-		probe: w.probe, view: w.view,
+		probe: w.probe, hasLeader: w.hasLeader, view: w.view,
 	}
 	w.router, err = newRouter(w.Reconciler, "gate", "controller")
 	must(t, err)
@@ -119,7 +126,13 @@ func (w *world) probe(_ context.Context, o etcd.Options) (etcd.ProbeResult, erro
 	if stray, ok := w.strays[pod]; ok || w.failures[pod] != nil {
 		return stray, w.failures[pod]
 	}
-	return etcd.ProbeResult{ClusterID: 0xc1, MemberID: uint64(pod[len(pod)-1]-'0') + 1, Members: w.listed}, nil
+	return etcd.ProbeResult{ClusterID: 0xc1, MemberID: uint64(pod[len(pod)-1]-'0') + 1, Members: w.listed, Revision: w.revision}, nil
+}
+
+// hasLeader takes a timeout for the lack of a quorum.
+func (w *world) hasLeader(ctx context.Context, o etcd.Options) (bool, etcd.ProbeResult, error) {
+	_, err := w.probe(ctx, o)
+	return !errors.Is(err, context.DeadlineExceeded), etcd.ProbeResult{}, nil
 }
 
 func (w *world) view(_ context.Context, o etcd.Options) (*etcd.View, error) {
@@ -168,6 +181,8 @@ func (w *world) want(e *v1alpha1.ExternalEtcd, conditions, members string) {
 const (
 	allWell    = "True/Quorate True/Protected True/AsAsked"
 	degraded   = "True/Quorate True/Protected False/MemberUnhealthy"
+	blind      = "Unknown/MembersUnknown True/PodsCounted False/MembersUnknown"
+	noQuorum   = "False/NoQuorum True/Protected False/NoQuorum"
 	allHealthy = "1:etcd-0:true 2:etcd-1:true 3:etcd-2:true"
 	allSilent  = "1:etcd-0:false 2:etcd-1:false 3:etcd-2:false"
 )
@@ -181,7 +196,7 @@ func TestHealthyChart(t *testing.T) {
 	w := newWorld(t)
 	e := w.check(0)
 	w.want(e, allWell, allHealthy)
-	want := "services/peers serviceaccounts/etcd secrets/registry secrets/tls secrets/root configmaps/scripts configmaps/settings"
+	want := "configmaps/scripts configmaps/settings secrets/registry secrets/root secrets/tls serviceaccounts/etcd services/peers"
 	if set := e.Status.StatefulSet; strings.Join(set.Dependencies, " ") != want || set.Ephemeral || set.Selector != "app=etcd" {
 		t.Errorf("got %+v", set)
 	}
@@ -234,21 +249,32 @@ func TestPodThatHasFormedAnotherClusterIsNoHealthyMember(t *testing.T) {
 
 	w.failures = map[string]error{"etcd-1": errRefused, "etcd-2": errRefused}
 	w.check(time.Second)
-	w.want(w.check(unknownAfter), "Unknown/MembersUnknown False/MembersUnknown False/MembersUnknown", allSilent)
+	w.want(w.check(unknownAfter), blind, allSilent)
 }
 
-func TestMemberWithoutAQuorumProvesItsLoss(t *testing.T) {
+// One member without a leader may only be cut off from the two others, whose pods are ready.
+func TestOnlyAMajorityWithoutALeaderProvesTheLossOfTheQuorum(t *testing.T) {
 	w := newWorld(t)
 	w.failures = map[string]error{"etcd-0": context.DeadlineExceeded, "etcd-1": errSilent, "etcd-2": errSilent}
-	w.want(w.check(0), "False/NoQuorum False/MembersUnknown False/NoQuorum", "")
+	w.check(0)
+	w.want(w.check(steadyAfter), blind, "")
+	w.failures["etcd-1"] = context.DeadlineExceeded
+	w.want(w.check(time.Second), blind, "")
+	w.want(w.check(steadyAfter), noQuorum, "")
+}
+
+func (w *world) scaleTo(replicas int) {
+	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))
+	must(w.t, w.Client.Patch(w.t.Context(), &appsv1.StatefulSet{ObjectMeta: named("etcd")}, patch))
+	for i := replicas; i < 3; i++ {
+		must(w.t, w.Client.Delete(w.t.Context(), &corev1.Pod{ObjectMeta: named(fmt.Sprint("etcd-", i))}))
+	}
 }
 
 func TestVoterThatAScaleDownHasLeftIsReported(t *testing.T) {
 	w := newWorld(t)
 	w.check(0)
-	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "etcd"}}
-	must(t, w.Client.Patch(t.Context(), set, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":2}}`))))
-	must(t, w.Client.Delete(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "etcd-2"}}))
+	w.scaleTo(2)
 	c := meta.FindStatusCondition(w.check(0).Status.Conditions, v1alpha1.ConditionMembersUnmatched)
 	if c == nil || !strings.Contains(c.Message, "(ID 3)") || !strings.Contains(c.Message, "etcdctl member remove") {
 		t.Errorf("got the condition %v", c)
@@ -266,11 +292,9 @@ func TestStatusIsRenewedOnceAHealthyMembersPodIsUnready(t *testing.T) {
 	}
 }
 
-func TestSilenceLiftsTheProtectionOfThePodsOnlyOnceItLasts(t *testing.T) {
-	for want, failure := range map[string]error{
-		"False/NoQuorum False/MembersUnknown False/NoQuorum":                         errRefused,
-		"Unknown/MembersUnknown False/MembersUnknown False/MembersUnknown":           errSilent,
-		"Unknown/CredentialsUnusable False/MembersUnknown False/CredentialsUnusable": rpctypes.ErrAuthFailed,
+func TestSilenceMakesTheGateCountPodsOnlyOnceItLasts(t *testing.T) {
+	for failure, want := range map[error]string{
+		errRefused: blind, errSilent: blind, rpctypes.ErrAuthFailed: "Unknown/CredentialsUnusable True/PodsCounted False/CredentialsUnusable",
 	} {
 		w := newWorld(t)
 		w.check(0)
@@ -311,28 +335,6 @@ func TestDeletedVolumeIsReportedBeforeItsReservationEnds(t *testing.T) {
 	w.want(e, degraded, allHealthy)
 	if m := e.Status.Members; m[0].VolumeDeleted || !m[1].VolumeDeleted || !m[2].VolumeDeleted {
 		t.Errorf("got the members %+v", e.Status.Members)
-	}
-}
-
-func TestClientURL(t *testing.T) {
-	for _, c := range []struct {
-		container       string
-		hasCertificates bool
-		want            string
-	}{
-		{`{}`, false, "http://etcd-0.peers.shop.svc:2379"},
-		{`{ports: [{name: peer, containerPort: 2380}, {name: client, containerPort: 4001}]}`, false, "http://etcd-0.peers.shop.svc:4001"},
-		{`{args: ["--listen-client-urls=$(SCHEME)://0.0.0.0:2379"]}`, true, "https://etcd-0.peers.shop.svc.cluster.local:2379"},
-		{`{command: [sh, -c, "exec etcd --listen-client-urls 'https://[::]:12379'"]}`, false, "https://etcd-0.peers.shop.svc.cluster.local:12379"},
-		{`{env: [{name: ETCD_ADVERTISE_CLIENT_URLS, value: "https://$(POD).peers.shop.svc.example.com:2479,https://other:1"}]}`, false,
-			"https://etcd-0.peers.shop.svc.example.com:2479"},
-		{`{args: ["--advertise-client-urls=https://$(POD).peers.shop.svc:2379"]}`, true, "https://etcd-0.peers.shop.svc:2379"},
-	} {
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "etcd-0"}, Spec: corev1.PodSpec{Subdomain: "peers"}}
-		must(t, yaml.UnmarshalStrict([]byte("["+c.container+"]"), &pod.Spec.Containers))
-		if got, host := clientURL(pod, c.hasCertificates); got != c.want || !strings.Contains(got, "//"+host+":") {
-			t.Errorf("%s: got %s with the host %s, want %s", c.container, got, host, c.want)
-		}
 	}
 }
 

@@ -7,16 +7,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/base/dial"
-	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/login"
 )
 
@@ -55,11 +55,12 @@ func (c *check) report(outcome external.Outcome, isRouted bool) {
 		c.announce(was, quorate)
 		set(v1alpha1.ConditionQuorate, quorate)
 	}
+	c.reportReplacement()
 	protected := c.protection(outcome, isRouted, quorate)
 	set(v1alpha1.ConditionProtected, protected)
 	set(v1alpha1.ConditionReady, c.readiness(quorate, protected))
 	if c.expiry.Cause != "" {
-		c.expiry.Risk = "After that time, only the volumes are protected."
+		c.expiry.Risk = "After that time, the gate can only count the ready pods."
 	}
 	for kind, p := range map[string]v1alpha1.Problem{
 		v1alpha1.ConditionMembersUnmatched: c.unmatched(), v1alpha1.ConditionCertificateExpiring: c.expiry,
@@ -72,6 +73,26 @@ func (c *check) report(outcome external.Outcome, isRouted bool) {
 	}
 }
 
+// replacedFor lets whoever has slept through a replacement still find it.
+const replacedFor = 24 * time.Hour
+
+func (c *check) reportReplacement() {
+	was := c.Condition(v1alpha1.ConditionClusterReplaced)
+	if was != nil && (c.replaced != nil || c.reconciler.Clock.Since(was.LastTransitionTime.Time).Abs() > replacedFor) {
+		c.RemoveConditions(v1alpha1.ConditionClusterReplaced)
+	}
+	if c.replaced == nil {
+		return
+	}
+	status := &c.object.Status
+	message := c.Report(v1alpha1.ConditionClusterReplaced, metav1.ConditionTrue, v1alpha1.ConditionClusterReplaced, v1alpha1.Problem{
+		Cause: fmt.Sprintf("Every pod now answers for cluster %s at revision %d, so Quorate protects that one. Before, it was cluster %s at "+
+			"revision %d.", status.ClusterID, status.Revision, c.replaced.id, c.replaced.revision),
+		Risk: "Unless the cluster was restored or recreated on purpose, its data was lost. This warning ends after a day.",
+	})
+	c.Warn(v1alpha1.ConditionClusterReplaced, message)
+}
+
 func (c *check) announce(was *metav1.Condition, now finding) {
 	switch {
 	case was == nil || was.Status == now.status:
@@ -82,11 +103,16 @@ func (c *check) announce(was *metav1.Condition, now finding) {
 	}
 }
 
+// What the gate does without a member list.
+const (
+	whileBlind    = "The gate counts the ready pods instead of the members, and lets one go at a time. The volumes stay protected."
+	withoutQuorum = "Any pod can be restarted, unless it has the last copy of its data. The volumes stay protected."
+)
+
 func (c *check) quorum() finding {
-	const risk = "Pods can be restarted without a check. The volumes stay protected."
 	described := c.object.Status.StatefulSet
 	unknown := func(reason string, p v1alpha1.Problem) finding {
-		p.Risk, p.ID = risk, reason
+		p.Risk, p.ID = whileBlind, reason
 		return finding{metav1.ConditionUnknown, reason, p}
 	}
 	switch {
@@ -100,41 +126,34 @@ func (c *check) quorum() finding {
 		return f
 	case described.Replicas == 0 && len(c.pods) == 0:
 		return no(v1alpha1.ReasonHibernated, conditions.Plain("The StatefulSet has no replicas."))
+	case c.isQuorumLost():
+		return no(v1alpha1.ReasonNoQuorum, v1alpha1.Problem{
+			Cause: "etcd has no quorum", Detail: c.failure.detail(), Risk: withoutQuorum, Severity: v1alpha1.SeverityCritical,
+			Steps: c.checkPods(),
+		})
 	case c.failure.credentials != nil:
 		return unknown(v1alpha1.ReasonCredentialsUnusable,
-			v1alpha1.Problem{Cause: "Cannot use spec.credentialsRef", Detail: conditions.OneLine(c.failure.credentials)})
+			v1alpha1.Problem{Cause: "Cannot use the credentials", Detail: conditions.OneLine(c.failure.credentials)})
 	case c.failure.count(login.IsDenied) > 0 || login.IsDenied(c.failure.view):
 		return unknown(v1alpha1.ReasonCredentialsUnusable, v1alpha1.Problem{
 			Cause: "etcd denies access.",
 			Steps: conditions.Do("Set spec.credentialsRef to a Secret with the password, or the certificate, of a user with the role root"),
 		})
 	}
-	if c.failure.view != nil || !c.isQuorumLost() {
-		return unknown(v1alpha1.ReasonMembersUnknown, v1alpha1.Problem{
-			Cause: "etcd gives no member list", Detail: c.failure.detail(),
-			Steps: conditions.Do("Check that etcd runs, and that no NetworkPolicy keeps the manager from its client port. " +
-				"If etcd uses TLS, set spec.credentialsRef to a Secret with ca.crt, and with tls.crt and tls.key if etcd requires them"),
-		})
-	}
-	return no(v1alpha1.ReasonNoQuorum, v1alpha1.Problem{
-		Cause: "etcd has no quorum", Detail: c.failure.detail(), Risk: risk, Severity: v1alpha1.SeverityCritical, Steps: c.checkPods(),
+	return unknown(v1alpha1.ReasonMembersUnknown, v1alpha1.Problem{
+		Cause: "etcd gives no member list", Detail: c.failure.detail(),
+		Steps: conditions.Do("Check that etcd runs, and that no NetworkPolicy keeps the manager from its client port. If etcd uses TLS, " +
+			"set spec.caRef to a Secret with ca.crt, and spec.credentialsRef to one with tls.crt and tls.key if etcd requires them"),
 	})
 }
 
-// isQuorumLost reports whether a member has responded without a quorum, or too many are known to be down. A pod that the manager cannot
-// reach may still vote, and so may a voter outside the StatefulSet.
+// isQuorumLost also holds beside voters outside the StatefulSet, if no pod can serve and one reports no leader.
 func (c *check) isQuorumLost() bool {
-	isDown := func(err error) bool {
-		return errors.Is(err, errNoAddress) || dial.CauseInText(err.Error()) == dial.Refused
-	}
-	hasResponded := func(err error) bool { return !isDown(err) && !errors.Is(err, etcd.ErrUnreached) }
-	possible, voters := len(c.pods)-c.failure.count(isDown), int(c.object.Status.StatefulSet.Replicas)
-	for _, m := range c.object.Status.Members {
-		if m.Pod == "" && m.Role == v1alpha1.RoleVoter {
-			possible, voters = possible+1, voters+1
-		}
-	}
-	return c.failure.count(hasResponded) > 0 || possible < guard.Quorum(voters)
+	hasWitness := slices.ContainsFunc(c.object.Status.Pods, func(p v1alpha1.ExternalEtcdPod) bool {
+		return p.Answer == v1alpha1.AnswerNoLeader && p.Steady
+	})
+	mayServe := slices.ContainsFunc(c.cluster.Members, func(m members.Member) bool { return m.MayServe && !m.IsForeign })
+	return c.failure.view == nil && (c.cluster.IsQuorumLost || hasWitness && !mayServe)
 }
 
 func (f failure) count(is func(error) bool) (n int) {
@@ -151,7 +170,10 @@ func (f failure) detail() string {
 	if f.view != nil {
 		return conditions.OneLine(f.view)
 	}
-	i := slices.IndexFunc(f.answers, func(a answer) bool { return !errors.Is(a.err, errNoAddress) })
+	if slices.ContainsFunc(f.answers, answer.hasList) {
+		return "only pods with other data answer"
+	}
+	i := slices.IndexFunc(f.answers, func(a answer) bool { return a.err != nil && !errors.Is(a.err, errNoAddress) })
 	if i < 0 {
 		return "no pod is running"
 	}
@@ -182,12 +204,12 @@ func (c *check) protection(outcome external.Outcome, isRouted bool, quorate find
 		})
 	case !isRouted:
 		return no(v1alpha1.ReasonNotRouted, v1alpha1.Problem{Cause: "The protection is being set up.", Severity: v1alpha1.SeverityInfo})
-	case c.object.Status.MembersCheckedAt.IsZero() && quorate.reason != v1alpha1.ReasonHibernated:
-		return no(v1alpha1.ReasonMembersUnknown, quorate.Problem)
 	case outcome.IsWarning:
 		return yes(v1alpha1.ReasonOnlyWarning, "Dangerous requests are admitted with a warning, because spec.action is Warn.")
 	case outcome.IsDowngraded:
 		return yes(v1alpha1.ReasonOnlyWarning, "Dangerous requests are admitted with a warning, because componentProtection is Warn.")
+	case c.cluster.IsBlind && quorate.status == metav1.ConditionUnknown:
+		return yes("PodsCounted", "The members are unknown. "+whileBlind)
 	}
 	return yes(v1alpha1.ReasonProtected, "Requests that would lose the quorum or data are refused.")
 }
@@ -209,11 +231,18 @@ func (c *check) readiness(quorate, protected finding) finding {
 			Severity: v1alpha1.SeverityCritical, Steps: conditions.Do("Remove the cause, and then run etcdctl alarm disarm"),
 		})
 	}
-	if faults := faultsOf(c.object.Status.Members, replicasOf(c.set)); len(faults) > 0 {
+	if faults := faultsOf(c.object.Status.Members, members.PodNames(c.set)); len(faults) > 0 {
 		return no(v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{
 			Cause: "Not every pod has a healthy voter", Detail: strings.Join(faults, "; "),
 			Risk: "Restarts, evictions and rolling updates wait if they would lose the quorum.", Steps: c.checkPods(),
 		})
+	}
+	for _, m := range c.cluster.Members {
+		if m.Votes && !m.IsCountedOn {
+			return no(v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{
+				Cause: "Pod " + m.Name + " has just started, or is being replaced, so it is not counted on.", Severity: v1alpha1.SeverityInfo,
+			})
+		}
 	}
 	return yes(v1alpha1.ReasonAsAsked, "Every member is healthy.")
 }
@@ -222,7 +251,7 @@ func (c *check) readiness(quorate, protected finding) finding {
 func (c *check) unmatched() v1alpha1.Problem {
 	var names []string
 	for _, m := range c.object.Status.Members {
-		if m.Pod == "" || c.set != nil && *c.set.Spec.Replicas > 0 && !m.Healthy && !slices.Contains(replicasOf(c.set), m.Pod) {
+		if m.Pod == "" || c.set != nil && *c.set.Spec.Replicas > 0 && !m.Healthy && !slices.Contains(members.PodNames(c.set), m.Pod) {
 			names = append(names, fmt.Sprintf("%.64q (ID %s)", m.Name, m.ID))
 		}
 	}
@@ -237,8 +266,8 @@ func (c *check) unmatched() v1alpha1.Problem {
 }
 
 // faultsOf describes the members that cannot be counted on, and the replicas without a member.
-func faultsOf(members []v1alpha1.ExternalEtcdMember, replicas []string) (faults []string) {
-	for _, m := range members {
+func faultsOf(listed []v1alpha1.ExternalEtcdMember, replicas []string) (faults []string) {
+	for _, m := range listed {
 		switch name := cmp.Or(m.Pod, "member "+string(m.ID)); {
 		case !m.Healthy:
 			faults = append(faults, name+" is unhealthy")
@@ -249,7 +278,7 @@ func faultsOf(members []v1alpha1.ExternalEtcdMember, replicas []string) (faults 
 		}
 	}
 	for _, pod := range replicas {
-		if !slices.ContainsFunc(members, func(m v1alpha1.ExternalEtcdMember) bool { return m.Pod == pod }) {
+		if !slices.ContainsFunc(listed, func(m v1alpha1.ExternalEtcdMember) bool { return m.Pod == pod }) {
 			faults = append(faults, pod+" is no member")
 		}
 	}

@@ -4,9 +4,9 @@ resources: [v1/pods, v1/persistentvolumeclaims, v1/persistentvolumes]
 protects: [etcds, externaletcds]
 operations: [DELETE]
 variables:
-# The status of an ExternalEtcd cannot prove that, because a member that is down may be unmatched.
 - name: isNoVoter
-  expression: '!cluster.isExternal && cluster.voters > 0 && !variables.targets.exists(m, m.votes)'
+  expression: |
+    cluster.isExternal ? cluster.risksData && variables.takesOnlyFormerMembers : cluster.voters > 0 && !variables.targets.exists(m, m.votes)
 # An Etcd of one or two members can never spare a voter, so there it is enough that all others are available.
 - name: canRestart
   expression: |
@@ -17,19 +17,26 @@ variables:
   expression: '!cluster.risksData && !variables.targets.exists(m, m.looksReady)'
 - name: externalCause
   expression: |
-    cluster.isBlind ? 'could lose data, because it has no quorum or its members are unknown'
-    : cluster.risksData ? 'could lose data, because its other voters do not form a quorum without this member'
-    : 'would lose its quorum, because other voters are unhealthy, starting or being deleted'
+    cluster.risksData
+    ? 'could lose data, because '
+      + (cluster.isBlind ? 'it has no quorum or its members are unknown' : 'its other voters do not form a quorum without this member')
+    : cluster.isBlind ? 'cannot see its members, so a pod can go only once all others have been ready for 30 seconds'
+    : 'would lose its quorum, because other voters are unhealthy, silent, starting or being deleted'
+- name: externalRemedy
+  expression: |
+    'Disrupt one member at a time. If the ExternalEtcd does not become Ready, run "quorate status -n %s externaletcd/%s".'.format([
+      live.external.metadata.namespace, live.external.metadata.name])
 - name: externalMessage
   expression: |
-    '%s is refused: %s %s.%s Wait until the ExternalEtcd is Ready, and disrupt one member at a time.'.format([
+    '%s is refused: %s %s.%s %s'.format([
       variables.refusedRequest, variables.etcdInMessage, variables.externalCause,
-      cluster.risksData && oldSelf.kind == 'Pod' ? ' The data of this pod would not outlast it.' : ''])
+      cluster.risksData && oldSelf.kind == 'Pod' ? ' The data of this pod would not outlast it.' : '', variables.externalRemedy])
     + variables.reservationsOfOthers + variables.override + ' (member-needed)'
 expression: |
   !cluster.isGuarded
   || variables.isNoVoter
   || (cluster.risksData ? variables.keepsQuorum : !variables.disruptsMember || variables.canRestart)
+  || cluster.isExternal && cluster.isQuorumLost && !cluster.risksData
 message: >-
   Deleting this pod or volume is refused: the Etcd would lose quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
 messageExpression: |

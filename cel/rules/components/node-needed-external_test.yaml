@@ -1,6 +1,6 @@
 rule: node-needed
 x-status:
-- &up {conditions: [{type: Ready, status: 'True'}]}
+- &up {conditions: [{type: Ready, status: 'True', lastTransitionTime: '2030-01-01T11:00:00Z'}]}
 x-members:
 - &m0 {id: a0, name: first, role: voter, healthy: true, pod: etcd-0, podUID: p0}
 - &m1 {id: a1, name: second, role: voter, healthy: true, pod: etcd-1, podUID: p1}
@@ -38,5 +38,7 @@ defaults:
 cases:
 - {name: one member of a chart's three, expect: allow}
 - {name: another member is starting behind a ready pod, live: {pods: [*p0, *p1, *new2]}, expect: deny}
-- {name: the members of the chart are unknown, live: {external: {status: {membersCheckedAt: null}}, pods: [*p0, *p1]}, expect: allow}
+- {name: the members of the chart are unknown, live: {external: &unknown {status: {membersCheckedAt: null}}}, expect: allow}
+- {name: a second pod while the members are unknown, live: {external: *unknown, pods: [*p0, *p1]}, expect: deny}
+- {name: the last pod of the chart, live: {external: *unknown, pods: [*p0]}, expect: allow}
 - {name: a pod that a scale-down has left, live: {pods: [*p0, *p1, *p2, {metadata: {name: etcd-3}, status: *up}]}, expect: allow}

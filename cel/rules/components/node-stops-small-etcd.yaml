@@ -11,9 +11,7 @@ message: >-
 messageExpression: |
   'Kubernetes will stop %s. %s cannot spare a member, and is unavailable until all its pods run again.'.format([
     variables.targetNames.join(' and '), variables.etcdInMessage])
-  + (!cluster.risksData ? ''
-    : live.external.?status.?statefulSet.?ephemeral.orValue(false) ? ' It has no persistent volume, so the member will lose its data.'
-    : ' Its volume was deleted, so the member may not start again. See the status of the %s.'.format([variables.etcdKind]))
+  + (cluster.risksData ? ' Its volume was deleted, so the member may not start again. See the status of the Etcd.' : '')
   + ' (node-stops-small-etcd)'
 reason: FieldValueInvalid
 fieldPath: .metadata.name

@@ -40,7 +40,7 @@ cases:
   - >-
     Kubernetes will stop orders-0. Etcd default/orders cannot spare a member, and is unavailable until all its pods run again.
     Its volume was deleted, so the member may not start again. See the status of the Etcd. (node-stops-small-etcd)
-- name: an ExternalEtcd's only member, without a persistent volume
+- name: an ExternalEtcd's only member
   live:
     etcd: null
     external:
@@ -49,10 +49,10 @@ cases:
       status:
         membersCheckedAt: '2030-01-01T12:00:00Z'
         members: [{<<: *m0, pod: orders-0}]
-        statefulSet: {replicas: 1, selector: app=etcd, ephemeral: true}
+        statefulSet: {replicas: 1, selector: app=etcd}
     statefulSet: {spec: {replicas: 1}}
     pods: [*p0]
   warnings:
   - >-
     Kubernetes will stop orders-0. ExternalEtcd default/milvus cannot spare a member, and is unavailable until all its pods run again.
-    It has no persistent volume, so the member will lose its data. (node-stops-small-etcd)
+    (node-stops-small-etcd)

@@ -11,7 +11,7 @@ message: >-
 messageExpression: |
   variables.etcdInMessage
   + (cluster.isBlind
-    ? ' has no quorum, or its members are unknown, so this restart was not checked.'
+    ? ' has no quorum, or cannot see its members, so this restart was checked only against the pods.'
     : ' cannot spare a member, and is unavailable until all its pods run again.')
   + ' (restart-stops-etcd)'
 reason: FieldValueInvalid

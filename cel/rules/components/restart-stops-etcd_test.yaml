@@ -1,6 +1,6 @@
 rule: restart-stops-etcd
 x-status:
-- &up {conditions: [{type: Ready, status: 'True'}]}
+- &up {conditions: [{type: Ready, status: 'True', lastTransitionTime: '2030-01-01T11:00:00Z'}]}
 x-members:
 - &m0 {id: a0, name: first, role: voter, healthy: true, pod: etcd-0, podUID: p0}
 - &m1 {id: a1, name: second, role: voter, healthy: true, pod: etcd-1, podUID: p1}
@@ -41,8 +41,9 @@ cases:
 - name: one of two
   live: *two
   warnings: ['ExternalEtcd milvus cannot spare a member, and is unavailable until all its pods run again. (restart-stops-etcd)']
-- {name: one of two that is down, live: {<<: *two, external: {status: {members: [*sick0, *m1]}}}}
+- {name: one of two that is down, old: {status: {conditions: null}}, live: {<<: *two, external: {status: {members: [*sick0, *m1]}}}}
 - {name: with the override, old: {metadata: {annotations: {quorate.dev/skip-protection: 'true'}}}, live: *two}
 - name: the members are unknown
   live: {external: {status: {membersCheckedAt: null}}}
-  warnings: ['ExternalEtcd milvus has no quorum, or its members are unknown, so this restart was not checked. (restart-stops-etcd)']
+  warnings:
+  - ExternalEtcd milvus has no quorum, or cannot see its members, so this restart was checked only against the pods. (restart-stops-etcd)

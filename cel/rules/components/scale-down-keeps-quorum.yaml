@@ -5,36 +5,44 @@ protects: [externaletcds]
 subresources: ['', scale]
 operations: [UPDATE]
 variables:
-- name: losesData
-  expression: self.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled == optional.of('Delete') || cluster.risksData
 # A status that is older than a scale-out may lack its voters.
 - name: stopsNoVoter
   expression: |
-    !cluster.isBlind && !variables.losesData && !variables.targets.exists(m, m.votes)
+    !cluster.isBlind && !cluster.risksData && !variables.targets.exists(m, m.votes)
     && live.external.status.statefulSet.replicas == oldSelf.spec.replicas
-# Unknown members are not enough, because a missing password leaves those of a healthy cluster unknown too.
-- name: hasLostQuorum
-  expression: |
-    live.external.status.?conditions.orValue([]).exists(c, c.type == 'Quorate' && c.status == 'False')
-    || size(cluster.members.filter(m, m.looksReady || m.isForeign)) <= cluster.voters / 2
+# Ready pods are not enough, because a stopped member stays away for good.
+- name: leavesQuorum
+  expression: '!cluster.isBlind && variables.keepsQuorum && !variables.destroysDivergedData'
 # A broken cluster is restarted or restored from zero replicas.
 - name: stopsBrokenCluster
-  expression: cluster.isBlind && variables.hasLostQuorum && self.spec.replicas == 0 && !variables.losesData
+  expression: cluster.isBlind && (cluster.isQuorumLost || !variables.disruptsMember) && self.spec.replicas == 0 && !cluster.risksData
+- name: removals
+  expression: variables.targets.filter(m, m.votes).map(m, '"etcdctl member remove %s"'.format([m.id])).join(' and ')
+# The webhook has the manager check the members first, because a chart's hook may have removed some a moment ago.
+- name: awaitsCheck
+  expression: has(live.external.status.notice) && !live.external.status.notice.?checked.orValue(false)
+- name: shortfall
+  expression: |
+    'would keep %d of %d voters, and needs %d for its quorum. '.format([size(variables.remaining), cluster.voters, cluster.voters / 2 + 1])
+    + (variables.removals != '' && self.spec.replicas > 0 && cluster.members.all(m, m.isCountedOn || m.isTarget)
+      ? 'Remove the members from etcd first, with %s.'.format([variables.removals])
+      : 'Wait until it is Ready, and remove one member at a time.')
+- name: cause
+  expression: |
+    cluster.isBlind ? 'does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay.'
+    : variables.destroysDivergedData ? 'has pods with the data of different clusters.'
+    : variables.awaitsCheck ? 'has not checked its members since this request. Try again.'
+    : variables.shortfall
 expression: |
-  !cluster.isGuarded || variables.targets == [] || variables.stopsNoVoter || variables.keepsQuorum || variables.stopsBrokenCluster
+  !cluster.isGuarded || variables.targets == [] || variables.stopsNoVoter || variables.leavesQuorum || variables.stopsBrokenCluster
 message: >-
   Scaling down this StatefulSet is refused: its etcd would lose quorum or data. Remove one member at a time, or annotate the
   StatefulSet with quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
 messageExpression: |
-  'Scaling StatefulSet %s to %d is refused: '.format([oldSelf.metadata.name, self.spec.replicas])
-  + (!cluster.isBlind
-    ? '%s would keep %d of %d voters, and needs %d for its quorum. Wait until it is Ready, and remove fewer members at a time.'.format([
-      variables.etcdInMessage, size(variables.remaining), cluster.voters, cluster.voters / 2 + 1])
-    : variables.etcdInMessage + ' does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay.')
-  + (variables.losesData ? ' The data of the stopped members would be deleted.' : '')
-  + variables.reservationsOfOthers
-  + (live.statefulSet == null ? ' To go ahead anyway, give it the annotation quorate.dev/skip-protection=true.' : variables.override)
-  + ' (scale-down-keeps-quorum)'
+  'Scaling StatefulSet %s to %d is refused: %s %s'.format([
+    oldSelf.metadata.name, self.spec.replicas, variables.etcdInMessage, variables.cause])
+  + (cluster.risksData ? ' The data of the stopped members would be deleted.' : '')
+  + variables.reservationsOfOthers + variables.statefulSetOverride + ' (scale-down-keeps-quorum)'
 reason: FieldValueForbidden
 fieldPath: .spec.replicas
 layers: [webhook]

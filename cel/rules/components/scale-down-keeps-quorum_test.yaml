@@ -1,6 +1,6 @@
 rule: scale-down-keeps-quorum
 x-status:
-- &up {conditions: [{type: Ready, status: 'True'}]}
+- &up {conditions: [{type: Ready, status: 'True', lastTransitionTime: '2030-01-01T11:00:00Z'}]}
 x-members:
 - &m0 {id: a0, name: first, role: voter, healthy: true, pod: etcd-0, podUID: p0}
 - &m1 {id: a1, name: second, role: voter, healthy: true, pod: etcd-1, podUID: p1}
@@ -19,11 +19,12 @@ x-pvcs:
 - &c0 {metadata: {name: disk-etcd-0}, spec: {volumeName: volume-0}}
 - &c1 {metadata: {name: disk-etcd-1}, spec: {volumeName: volume-1}}
 - &c2 {metadata: {name: disk-etcd-2}}
-x-unknown: &unknown {status: {membersCheckedAt: null, conditions: [{type: Quorate, status: 'False', reason: NoQuorum}]}}
-x-denied: &denied
+x-unknown: &unknown {status: {membersCheckedAt: null}}
+x-leaderless: &leaderless
   status:
     membersCheckedAt: null
-    conditions: [{type: Quorate, status: Unknown, reason: CredentialsUnusable}, {type: Ready, status: 'False', reason: CredentialsUnusable}]
+    podsCheckedAt: '2030-01-01T12:00:00Z'
+    pods: [&first {name: etcd-0, uid: p0, answer: NoLeader, steady: true}, {<<: *first, name: etcd-1, uid: p1}]
 x-policy: &delete {persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}}
 defaults:
   old: {metadata: {name: etcd}, spec: {replicas: 3}}
@@ -40,14 +41,14 @@ defaults:
     pods: [*p0, *p1, *p2]
     pvcs: [*c0, *c1, *c2]
   message: >-
-    Scaling StatefulSet etcd to 1 is refused: ExternalEtcd milvus would keep 1 of 3 voters, and needs 2 for its quorum. Wait until it is
-    Ready, and remove fewer members at a time. To go ahead anyway, first run
+    Scaling StatefulSet etcd to 1 is refused: ExternalEtcd milvus would keep 1 of 3 voters, and needs 2 for its quorum. Remove the
+    members from etcd first, with "etcdctl member remove a1" and "etcdctl member remove a2". To go ahead anyway, first run
     "kubectl annotate -n default statefulset/etcd quorate.dev/skip-protection=true". (scale-down-keeps-quorum)
 cases:
 - {name: from three to one, expect: deny}
 - {name: through the scale subresource, subresource: scale, expect: deny}
 - {name: from three to two, patch: {spec: {replicas: 2}}, expect: allow}
-- {name: a scale-out while the members are unknown, patch: {spec: {replicas: 5}}, live: {external: *unknown}, expect: allow}
+- {name: a scale-out while the members are unknown, patch: {spec: {replicas: 5}}, live: {external: *leaderless}, expect: allow}
 - {name: with the override, old: {metadata: {annotations: {quorate.dev/skip-protection: 'true'}}}, subresource: scale, expect: allow}
 - name: to two while one of those is down
   patch: {spec: {replicas: 2}}
@@ -70,48 +71,49 @@ cases:
 - name: a scale-out that the status has not seen is taken back
   live: {external: {status: {members: [*m0], statefulSet: {replicas: 1}}}}
   expect: deny
+  messageContains: Wait until it is Ready, and remove one member at a time.
 - name: pods without a known member
   live: {external: {status: {membersCheckedAt: null, members: null}}}
   expect: deny
   messageContains: does not know its members
 - {name: to zero with a quorum, patch: {spec: {replicas: 0}}, expect: deny, messageContains: would keep 0 of 3}
-- {name: to zero without a quorum, patch: {spec: {replicas: 0}}, live: {external: *unknown}, expect: allow}
+- {name: to zero without a quorum, patch: {spec: {replicas: 0}}, live: {external: *leaderless}, expect: allow}
 - name: to one without a quorum
-  live: {external: *unknown}
+  live: {external: *leaderless}
   expect: deny
   messageContains: &unknown-message >-
     is refused: ExternalEtcd milvus does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay. To
 - name: to zero with a policy that deletes the PVCs
   old: {spec: *delete}
   patch: {spec: {replicas: 0}}
-  live: {external: *unknown}
+  live: {external: *leaderless}
   expect: deny
   messageContains: &loss The data of the stopped members would be deleted.
 - name: to zero with a Terminating PVC
   patch: {spec: {replicas: 0}}
-  live: {external: *unknown, pvcs: [*c0, *c1, {metadata: {name: disk-etcd-2, deletionTimestamp: *now}}]}
+  live: {external: *leaderless, pvcs: [*c0, *c1, {metadata: {name: disk-etcd-2, deletionTimestamp: *now}}]}
   expect: deny
   messageContains: *loss
 - name: that policy is set while the pods are stopping
   old: {spec: {replicas: 0}}
   patch: {spec: {<<: *delete, replicas: 0}}
-  live: {external: *unknown, statefulSet: {spec: {replicas: 0}}}
+  live: {external: *leaderless, statefulSet: {spec: {replicas: 0}}}
   expect: deny
   messageContains: *loss
 - name: an update of a stopped StatefulSet that has that policy
   old: {spec: {<<: *delete, replicas: 0}}
   patch: {spec: {replicas: 1}}
-  live: {external: *unknown, statefulSet: {spec: {replicas: 0}}}
+  live: {external: *leaderless, statefulSet: {spec: {replicas: 0}}}
   expect: allow
 - name: a scale-out from zero
   old: {spec: {replicas: 0}}
-  live: {external: *unknown, statefulSet: {spec: {replicas: 0}}, pods: []}
+  live: {external: *leaderless, statefulSet: {spec: {replicas: 0}}, pods: []}
   expect: allow
-- {name: to zero without the password, patch: {spec: {replicas: 0}}, live: {external: *denied}, expect: deny, messageContains: *unknown-message}
-- {name: to zero with one ready pod, patch: {spec: {replicas: 0}}, live: {external: *denied, pods: [*p0]}, expect: allow}
+- {name: to zero without the password, patch: {spec: {replicas: 0}}, live: {external: *unknown}, expect: deny, messageContains: *unknown-message}
+- {name: to zero with one ready pod, patch: {spec: {replicas: 0}}, live: {external: *unknown, pods: [*p0]}, expect: allow}
 - name: to zero with two ready pods
   patch: {spec: {replicas: 0}}
-  live: {external: *denied, pods: [*p0, *p1]}
+  live: {external: *unknown, pods: [*p0, *p1]}
   expect: deny
   messageContains: *unknown-message
 - name: to zero while voters outside may have a quorum
@@ -130,11 +132,42 @@ cases:
   old: {spec: {replicas: 1}}
   live: {statefulSet: null}
   expect: deny
-  messageContains: at a time. To go ahead anyway, give it the annotation quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
-- {name: a smaller StatefulSet finds no pods, old: {spec: {replicas: 1}}, live: {external: *unknown, statefulSet: null, pods: []}, expect: allow}
+  messageContains: a2". To go ahead anyway, give it the annotation quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
+- {name: a smaller StatefulSet finds no pods, old: {spec: {replicas: 1}}, live: {external: *leaderless, statefulSet: null, pods: []}, expect: allow}
 - {name: the pods are missing for a moment, live: {pods: [*p0]}, expect: deny}
 - name: to zero with two ready pods of four
   old: {spec: {replicas: 4}}
   patch: {spec: {replicas: 0}}
-  live: {external: *denied, statefulSet: {spec: {replicas: 4}}, pods: [*p0, *p1]}
+  live:
+    external: {status: {membersCheckedAt: null, members: null}}
+    statefulSet: {spec: {replicas: 4}}
+    pods: [*p0, *p1]
   expect: allow
+- name: to zero while no pod is ready, and the manager is blind
+  patch: {spec: {replicas: 0}}
+  live:
+    external: *unknown
+    pods: [&unready {metadata: {name: etcd-0}, status: {containerStatuses: [{name: etcd, state: {running: {}}}]}},
+      {<<: *unready, metadata: {name: etcd-1}}]
+  expect: allow
+- name: to two while the members are unknown
+  patch: {spec: {replicas: 2}}
+  live: {external: *unknown}
+  expect: deny
+  messageContains: *unknown-message
+- name: from two to one
+  old: {spec: {replicas: 2}}
+  live: {external: {status: {members: [*m0, *m1], statefulSet: {replicas: 2}}}, statefulSet: {spec: {replicas: 2}}, pods: [*p0, *p1]}
+  expect: deny
+  messageContains: Remove the members from etcd first, with "etcdctl member remove a1". To go
+- name: the manager has not answered the webhook's notice
+  live: {external: {status: {notice: {id: a, at: *now}}}}
+  expect: deny
+  messageContains: ExternalEtcd milvus has not checked its members since this request. Try again.
+- {name: the manager has answered, live: {external: {status: {notice: {id: a, at: *now, checked: true}}}}, expect: deny}
+- name: the volume of a pod with other data would be deleted
+  old: {spec: *delete}
+  patch: {spec: {replicas: 2}}
+  live: {external: {status: {pods: [{name: etcd-2, answer: None, diverged: true}]}}}
+  expect: deny
+  messageContains: has pods with the data of different clusters. The data of the stopped members would be deleted.

@@ -1,6 +1,6 @@
 rule: scale-down-leaves-voters
 x-status:
-- &up {conditions: [{type: Ready, status: 'True'}]}
+- &up {conditions: [{type: Ready, status: 'True', lastTransitionTime: '2030-01-01T11:00:00Z'}]}
 x-members:
 - &m0 {id: a0, name: first, role: voter, healthy: true, pod: etcd-0, podUID: p0}
 - &m1 {id: a1, name: second, role: voter, healthy: true, pod: etcd-1, podUID: p1}

@@ -27,8 +27,20 @@ variables:
 # The voters that are left after the request. Where data is at stake, a ready pod is not enough.
 - name: remaining
   expression: cluster.members.filter(m, m.isCountedOn && !m.isTarget && (m.isHealthy || !cluster.risksData))
+# A manager that cannot see the members lets only one pod go at a time.
 - name: keepsQuorum
-  expression: size(variables.remaining) > cluster.voters / 2
+  expression: size(variables.remaining) > cluster.voters / 2 && (!cluster.isBlind || size(variables.remaining) >= cluster.replicas - 1)
+# The voters do not need a pod without a member. But a status that is older than a scale-out may lack that member, and a voter that is
+# down outside the StatefulSet may be that member.
+- name: takesOnlyFormerMembers
+  expression: |
+    cluster.isExternal && live.external.status.statefulSet.replicas == cluster.replicas
+    && variables.targets.all(m, !m.votes && !m.mayServe)
+    && cluster.members.all(m, !m.isForeign || m.isHealthy)
+    && size(variables.remaining) > cluster.listedVoters / 2
+# Only a person can tell which side of a split has the data that matters.
+- name: destroysDivergedData
+  expression: cluster.isSplit && cluster.risksData || cluster.members.exists(m, m.isDiverged && m.losesData)
 # The other side of a shared cluster counts on that majority, as guard.OwnVotersNeeded does for the PDB.
 - name: keepsOwnMajority
   expression: |
@@ -68,6 +80,8 @@ variables:
   expression: |
     ' To go ahead anyway, first run "kubectl annotate %s%s/%s quorate.dev/skip-protection=true".'.format([
       has(oldSelf.metadata.namespace) ? '-n ' + oldSelf.metadata.namespace + ' ' : '', oldSelf.kind.lowerAscii(), oldSelf.metadata.name])
+- name: statefulSetOverride
+  expression: "live.statefulSet == null ? ' To go ahead anyway, give it the annotation quorate.dev/skip-protection=true.' : variables.override"
 # The annotation chooses the data as ID@TIME, so that it counts for one dispute only.
 - name: choiceSuffix
   expression: "'@' + string(int(timestamp(live.etcd.status.repair.disputedSince)))"

@@ -47,7 +47,7 @@ func checkExternalEtcds(ctx context.Context, c Config) (findings []Finding) {
 		case protected == nil || protected.Status != metav1.ConditionTrue:
 			unprotected = append(unprotected, e.Namespace+"/"+e.Name)
 			remedy = "To see why, run " + shell.Command("quorate", "status", "externaletcd/"+e.Name, "-n", e.Namespace) + "."
-		case protected.Reason == v1alpha1.ReasonProtected:
+		case protected.Reason != v1alpha1.ReasonOnlyWarning:
 			namespaces[v1alpha1.ExternalDeny] = append(namespaces[v1alpha1.ExternalDeny], e.Namespace)
 		case e.Spec.Action == v1alpha1.ExternalWarn:
 			namespaces[v1alpha1.ExternalWarn] = append(namespaces[v1alpha1.ExternalWarn], e.Namespace)

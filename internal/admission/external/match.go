@@ -21,6 +21,7 @@ const (
 	objectsWebhook   = "objects" + suffix
 	rolloutsWebhook  = "rollouts" + suffix
 	evictionsWebhook = "evictions" + suffix
+	updatesWebhook   = "updates" + suffix
 	warningsWebhook  = "warnings" + suffix
 )
 
@@ -55,6 +56,7 @@ const (
 	lowersReplicas  = "object.spec.?replicas.orValue(0) < oldObject.spec.?replicas.orValue(0)"
 	changesReplicas = lowersReplicas + " || object.spec.?ordinals != oldObject.spec.?ordinals" +
 		" || object.spec.?persistentVolumeClaimRetentionPolicy != oldObject.spec.?persistentVolumeClaimRetentionPolicy"
+	changesPods             = "object.spec.?replicas.orValue(0) > oldObject.spec.?replicas.orValue(0) || object.spec.?template != oldObject.spec.?template"
 	isStatefulSetController = "request.userInfo.username in " +
 		"['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager']"
 )
@@ -100,11 +102,19 @@ func NewMatcher(controller string) (*Matcher, error) {
 		rules:     []admissionregistrationv1.RuleWithOperations{generate.WebhookRule("v1/pods", "eviction", cel.Create)},
 		condition: "request.resource.resource == 'pods' && request.operation == 'CREATE'",
 	}
+	// These are left out if they fail closed for another reason. They include annotated StatefulSets, which also drop dependencies.
+	updates := group{
+		rules: []admissionregistrationv1.RuleWithOperations{
+			generate.WebhookRule("apps/v1/statefulsets", cel.Main, cel.Update), generate.WebhookRule("apps/v1/statefulsets", cel.Scale, cel.Update),
+		},
+		condition: "request.resource.resource == 'statefulsets' && request.operation == 'UPDATE' && (" + changesPods + ")\n&& !(" +
+			groups[2].condition + ")",
+	}
 	return &Matcher{
 		common: "request.userInfo.username != '" + controller + "'",
 		groups: map[string][]group{
 			podsWebhook: groups[:1], objectsWebhook: groups[1:], rolloutsWebhook: {rollouts}, evictionsWebhook: {evictions},
-			warningsWebhook: append(slices.Clip(groups), rollouts, evictions),
+			updatesWebhook: {updates}, warningsWebhook: append(slices.Clip(groups), rollouts, evictions, updates),
 		},
 	}, nil
 }

@@ -39,3 +39,21 @@ func PVCsOf(e *v1alpha1.ExternalEtcd, pod string) (names []string) {
 	}
 	return names
 }
+
+// KnownPVCs returns the names of the PVCs of the pods that the status knows, and of further pods. They are read by name, because a PVC
+// that was created by hand, as for a restore, lacks the StatefulSet's labels.
+func KnownPVCs(e *v1alpha1.ExternalEtcd, pods ...string) (names []string) {
+	pods = slices.Clone(pods)
+	for _, m := range e.Status.Members {
+		pods = append(pods, m.Pod)
+	}
+	for _, pod := range e.Status.Pods {
+		pods = append(pods, pod.Name)
+	}
+	for _, pod := range sortedSet(pods) {
+		if HasPod(e, pod) {
+			names = append(names, PVCsOf(e, pod)...)
+		}
+	}
+	return names
+}

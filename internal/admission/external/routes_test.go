@@ -48,7 +48,7 @@ func apply(t *testing.T, names []string, routes ...Route) ([]admissionregistrati
 	return webhooks[1:], outcomes
 }
 
-var allWebhooks = []string{podsWebhook, objectsWebhook, rolloutsWebhook, evictionsWebhook, warningsWebhook}
+var allWebhooks = []string{podsWebhook, objectsWebhook, rolloutsWebhook, evictionsWebhook, updatesWebhook, warningsWebhook}
 
 func TestNames(t *testing.T) {
 	e := externalEtcd("ns", "etcd", "")
@@ -61,7 +61,7 @@ func TestNames(t *testing.T) {
 
 func TestWebhooksMatchNothingWithoutAnExternalEtcdOfTheirAction(t *testing.T) {
 	for action, want := range map[v1alpha1.ExternalEtcdAction][]string{
-		v1alpha1.ExternalDeny: allWebhooks[:4], v1alpha1.ExternalWarn: {warningsWebhook}, "none": nil,
+		v1alpha1.ExternalDeny: allWebhooks[:5], v1alpha1.ExternalWarn: {warningsWebhook}, "none": nil,
 	} {
 		routes := []Route{route("shop", "etcd", action)}
 		if action == "none" {

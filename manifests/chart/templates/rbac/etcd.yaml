@@ -39,10 +39,14 @@
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [list, create, patch]
-# Manage the NetworkPolicy of an Etcd that asks for one.
+# Manage the NetworkPolicy of an Etcd that asks for one, and find those of an ExternalEtcd.
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
-  verbs: [get, create, patch, delete]
+  verbs: [get, list, create, patch, delete]
+# Learn at once of the webhook's notices about an ExternalEtcd's StatefulSet.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get, list, watch]
 {{- end }}
 {{- define "quorate.etcd.cluster" }}
 # Label the members' volumes for admission. Retain a volume while its data is needed, and bind it to a new PVC.

@@ -92,8 +92,8 @@ webhooks:
       port: 443
 {{- end }}
 # These webhooks protect the objects of ExternalEtcds. They match no request until the manager lists those objects in them.
-# Rolling updates, evictions and whatever only gets a warning pass while the webhook is down.
-{{- range ternary (list "warnings") (list "pods" "objects" "rollouts" "evictions" "warnings") $warn }}
+# Rolling updates, evictions, scale-outs, new pod templates and whatever only gets a warning pass while the webhook is down.
+{{- range ternary (list "warnings") (list "pods" "objects" "rollouts" "evictions" "updates" "warnings") $warn }}
 - name: {{ . }}.external.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: {{ ternary "Fail" "Ignore" (has . (list "pods" "objects")) }}

@@ -1,5 +1,5 @@
 {{- if and (not .Values.externalBackupsOnly) (has .Values.componentProtection (list "Deny" "Warn")) -}}
-# helm uninstall goes on after a refusal, so an ExternalEtcd also protects what its pods need to start, and its namespace.
+# helm uninstall goes on after a refusal, so an ExternalEtcd also protects what its pods and their clients need, and its namespace.
 # These are policies, because the webhook must never be sent a Secret. They work without the manager.
 {{- range $action := list "Deny" "Warn" }}
 ---
@@ -19,13 +19,18 @@ spec:
       apiVersions: [v1]
       operations: [DELETE]
       resources: [namespaces, services, secrets, configmaps, serviceaccounts, persistentvolumeclaims]
+    - {apiGroups: [policy], apiVersions: [v1], operations: [DELETE], resources: [poddisruptionbudgets]}
+    - {apiGroups: [networking.k8s.io], apiVersions: [v1], operations: [DELETE], resources: [networkpolicies]}
   # Kubernetes' own controllers are exempt, and they finish the deletion of a namespace with another DELETE.
+  # status.notice says what an upgrade has just dropped, or that an uninstallation has just been refused.
   matchConditions:
   - name: protected
     expression: |-
       params.spec.action == '{{ $action }}' && params.?status.?statefulSet.hasValue()
       && (request.resource.resource == 'namespaces'
-        || request.resource.resource + '/' + oldObject.metadata.name in params.status.statefulSet.?dependencies.orValue([]))
+        || [request.resource.resource + '/' + oldObject.metadata.name].exists(entry,
+          entry in params.status.statefulSet.?dependencies.orValue([]) && !(entry in params.status.?notice.?dropped.orValue([]))
+          || entry in params.status.statefulSet.?companions.orValue([]) && params.status.?notice.?deletionRefused.orValue(false)))
       && !has(oldObject.metadata.deletionTimestamp)
       && oldObject.metadata.?annotations[?'quorate.dev/skip-protection'].orValue('') != 'true'
       && !request.userInfo.username.matches(
@@ -34,11 +39,12 @@ spec:
   - expression: 'false'
     message: Deleting this object is dangerous for the etcd that an ExternalEtcd protects. Delete the ExternalEtcd first. (dependency-kept)
     messageExpression: |-
-      'Deleting %s %s is {{ ternary "refused" "dangerous" (eq $action "Deny") }}: %s. To uninstall etcd, first run: kubectl delete -n %s externaletcd/%s (dependency-kept)'.format([
+      ('Deleting %s %s is {{ ternary "refused" "dangerous" (eq $action "Deny") }}: %s. To delete only this object, annotate it with quorate.dev/skip-protection=true.'
+        + ' To uninstall etcd, first run: kubectl delete -n %s externaletcd/%s (dependency-kept)').format([
         oldObject.kind, oldObject.metadata.name,
         request.resource.resource == 'namespaces'
         ? 'the data of ExternalEtcd ' + params.metadata.name + ' would be deleted too'
-        : 'ExternalEtcd ' + params.metadata.name + ' or its pods need it',
+        : 'ExternalEtcd ' + params.metadata.name + ', its pods or their clients need it',
         params.metadata.namespace, params.metadata.name])
     reason: Forbidden
 ---

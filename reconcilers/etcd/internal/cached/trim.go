@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -49,6 +50,8 @@ func Trim(in any) (any, error) {
 		return &corev1.ServiceAccount{ObjectMeta: identity(o)}, nil
 	case *policyv1.PodDisruptionBudget:
 		return &policyv1.PodDisruptionBudget{ObjectMeta: identity(o)}, nil
+	case *coordinationv1.Lease:
+		return trimLease(o), nil
 	case *appsv1.StatefulSet:
 		return trimStatefulSet(o), nil
 	case *corev1.Pod:
@@ -116,6 +119,14 @@ func identity(o metav1.Object) metav1.ObjectMeta {
 func marked(m metav1.ObjectMeta) metav1.ObjectMeta {
 	metav1.SetMetaDataAnnotation(&m, trimmed, "true")
 	return m
+}
+
+// trimLease keeps the owner of the reservations, which is no controller.
+func trimLease(lease *coordinationv1.Lease) *coordinationv1.Lease {
+	if len(lease.OwnerReferences) > 0 {
+		lease.OwnerReferences[0].Controller = new(true)
+	}
+	return &coordinationv1.Lease{ObjectMeta: identity(lease)}
 }
 
 // trimStatefulSet and trimPod keep what the canary reads of other Etcds.
