@@ -15,7 +15,7 @@ import (
 
 // Metrics are those of ExternalEtcds. Nil Metrics record nothing.
 type Metrics struct {
-	quorate, protected, margin, unhealthy, unmatched, known, split *prometheus.GaugeVec
+	quorate, protected, margin, unhealthy, unmatched, known, split, overrideSince *prometheus.GaugeVec
 }
 
 // NewMetrics registers the metrics.
@@ -35,6 +35,8 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		known: gauge("quorate_externaletcd_members_known",
 			"0 while the manager gets no member list, so that admission counts pods instead, and otherwise 1. It is absent without a quorum."),
 		split: gauge("quorate_externaletcd_split", "1 while the pods answer for different clusters, and otherwise 0."),
+		overrideSince: gauge("quorate_externaletcd_override_since_timestamp_seconds",
+			"Unix time of the oldest entry of status.overrides. It is absent if there is none."),
 	}
 	for _, collector := range m.all() {
 		if err := registry.Register(collector); err != nil {
@@ -45,7 +47,7 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 }
 
 func (m *Metrics) all() []*prometheus.GaugeVec {
-	return []*prometheus.GaugeVec{m.quorate, m.protected, m.margin, m.unhealthy, m.unmatched, m.known, m.split}
+	return []*prometheus.GaugeVec{m.quorate, m.protected, m.margin, m.unhealthy, m.unmatched, m.known, m.split, m.overrideSince}
 }
 
 func (m *Metrics) observe(e *v1alpha1.ExternalEtcd, cluster members.Cluster) {
@@ -63,6 +65,7 @@ func (m *Metrics) observe(e *v1alpha1.ExternalEtcd, cluster members.Cluster) {
 	quorate := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionQuorate)
 	set(m.quorate, quorate.Status != metav1.ConditionUnknown && quorate.Reason != v1alpha1.ReasonHibernated, values[quorate.Status])
 	set(m.protected, true, values[meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionProtected).Status])
+	set(m.overrideSince, len(e.Status.Overrides) > 0, oldestOverride(e))
 	var voters, healthyVoters, unhealthy, unmatched int
 	for _, member := range e.Status.Members {
 		if member.Role == v1alpha1.RoleVoter {

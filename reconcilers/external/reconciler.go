@@ -50,6 +50,8 @@ type Reconciler struct {
 	logins sync.Map
 	// surroundings has the last *surroundings of each ExternalEtcd, by its key.
 	surroundings sync.Map
+	// scans has the last *override.Scan of each ExternalEtcd, by its key.
+	scans sync.Map
 }
 
 const (
@@ -90,6 +92,8 @@ type check struct {
 	podsOfMembers map[uint64]string
 	// expiry is about the certificates of spec.credentialsRef.
 	expiry v1alpha1.Problem
+	// newOverrides are reported once the status is written.
+	newOverrides []v1alpha1.Override
 }
 
 // Reconcile checks one cluster and reports what it finds.
@@ -101,8 +105,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, err
 	}
 	if object == nil {
-		r.logins.Delete(request.NamespacedName)       //nolint:forbidigo // This is a map in memory.
-		r.surroundings.Delete(request.NamespacedName) //nolint:forbidigo // So is this.
+		for _, memory := range []*sync.Map{&r.logins, &r.surroundings, &r.scans} {
+			memory.Delete(request.NamespacedName) //nolint:forbidigo // This is a map in memory.
+		}
 		r.Metrics.forget(request.NamespacedName)
 		r.router.wake()
 		return reconcile.Result{}, nil
@@ -114,8 +119,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	return c.Result(cycle.Steps{
 		{"read the StatefulSet", c.readStatefulSet}, // The pods are read before etcd, so that a member's health belongs to their UIDs.
 		{"read the PVCs", c.readPVCs},
+		{"record overrides", c.recordOverrides},
 		{"read the members", c.readMembers},
 		{"status", c.writeStatus},
+		{"report overrides", c.reportOverrides}, // The stored status keeps them from being reported again.
 	}.Run(ctx))
 }
 

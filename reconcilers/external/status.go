@@ -209,7 +209,9 @@ func (c *check) protection(outcome external.Outcome, isRouted bool, quorate find
 	case outcome.IsDowngraded:
 		return yes(v1alpha1.ReasonOnlyWarning, "Dangerous requests are admitted with a warning, because componentProtection is Warn.")
 	case c.cluster.IsBlind && quorate.status == metav1.ConditionUnknown:
-		return yes("PodsCounted", "The members are unknown. "+whileBlind)
+		return yes(v1alpha1.ReasonPodsCounted, "The members are unknown. "+whileBlind)
+	case len(c.object.Status.Overrides) > 0:
+		return yes(v1alpha1.ReasonOverridden, "Requests that would lose the quorum or data are refused, except for the objects in status.overrides.")
 	}
 	return yes(v1alpha1.ReasonProtected, "Requests that would lose the quorum or data are refused.")
 }
