@@ -29,7 +29,7 @@ func TestOrdinaryStatesAreNoProblem(t *testing.T) {
 		{"a pod restarts", plain, func(w world) { w.restarts(1, 90*time.Second) }},
 		{"a restarted pod has exited once", plain, func(w world) { w.waits(1, time.Minute, "CrashLoopBackOff", 1) }},
 		{"a container with old crashes restarts", plain, func(w world) { w.waits(1, 5*time.Second, "CrashLoopBackOff", 9) }},
-		{"a script replaces its emptied member", asking, func(w world) { w.isEmptied(1); w.restarts(1, time.Minute) }},
+		{"an emptied member has not failed yet", asking, func(w world) { w.isEmptied(1); w.restarts(1, time.Minute) }},
 		{"a new pod is about to add itself", asking, func(w world) { w.restarts(2, time.Minute); w.unlist(2) }},
 		{"a pod is being created", plain, func(w world) { w.waits(1, time.Minute, "ContainerCreating", 0) }},
 		{"a rolling update has just begun", plain, func(w world) { w.updates(); w.Set.CreationTimestamp = ago(time.Second) }},
@@ -68,6 +68,11 @@ var brokenMembers = []scenario{
 	{"an emptied member of plain etcd", plain, func(w world) { w.isEmptied(1) }},
 	{"an emptied member with client certificates", certified, func(w world) { withCertificates(w); w.isEmptied(0) }},
 	{"an emptied member whose script obeys the state", obeying, func(w world) { w.isEmptied(1) }},
+	{"an emptied member whose script hangs", asking, func(w world) {
+		w.isEmptied(1)
+		w.runs(1, 90*time.Second, corev1.ConditionFalse)
+		w.Pods[1].Status.ContainerStatuses[0].RestartCount = 1
+	}},
 	{"an emptied member that a shell starts", inShell, func(w world) { w.isEmptied(1) }},
 	{"an emptied member with a hidden script", hidden, func(w world) { w.isEmptied(1) }},
 	{"a member that crashes with its old volume", asking, func(w world) { w.crashes(2) }},

@@ -74,13 +74,15 @@ func (o *Observed) faultOf(pod *corev1.Pod) fault {
 	f := fault{pod: pod}
 	m, isMember := o.memberOf(pod.Name)
 	isStuck := o.hasRunFor(pod, startTimeout) && (!conditions.IsPodReady(pod) || o.answerOf(pod.Name).Answer == v1alpha1.AnswerNoLeader)
+	// After its first exit, Bitnami's script hangs until the liveness probe ends it.
+	hasExited := o.isCrashing(pod, 1) || etcdStatus(pod).RestartCount > 0 && !conditions.IsPodReady(pod)
 	switch {
 	case m.Healthy || whyNotStarted(pod) != "":
 	case !isMember:
-		if isStuck || o.isCrashing(pod, 1) && o.hasLasted(pod.CreationTimestamp.Time, patience) {
+		if isStuck || hasExited && o.hasLasted(pod.CreationTimestamp.Time, patience) {
 			f.cause = "Pod " + pod.Name + " is no member: etcd has removed it, or has never added it"
 		}
-	case !o.hasLasted(m.UnhealthySince.Time, patience) || !isStuck && !o.isCrashing(pod, 1):
+	case !o.hasLasted(m.UnhealthySince.Time, patience) || !isStuck && !hasExited:
 	case !m.Started:
 		// The container's next start may be all that is missing.
 		if startup.OfPod(pod).Settings["initial-cluster-state"].Value != "existing" || o.hasLasted(m.UnhealthySince.Time, startTimeout) {
