@@ -86,7 +86,7 @@ func newWorld(t *testing.T) *world {
 	for _, name := range []string{"objects", "warnings"} {
 		configuration.Webhooks = append(configuration.Webhooks, admissionregistrationv1.ValidatingWebhook{Name: name + ".external.quorate.dev"})
 	}
-	objects := []client.Object{set, configuration, &v1alpha1.ExternalEtcd{
+	objects := []client.Object{set, configuration, &corev1.Service{ObjectMeta: named("peers")}, &v1alpha1.ExternalEtcd{
 		ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, UID: "uid"},
 		Spec:       v1alpha1.ExternalEtcdSpec{StatefulSetRef: v1alpha1.LocalRef{Name: "etcd"}},
 	}}

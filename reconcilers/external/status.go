@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd/login"
+	"github.com/quorate/quorate/reconcilers/external/diagnose"
 )
 
 // failure says why there is no member list.
@@ -46,10 +46,11 @@ func no(reason string, p v1alpha1.Problem) finding {
 	return finding{metav1.ConditionFalse, reason, p}
 }
 
-func (c *check) report(outcome external.Outcome, isRouted bool) {
+// report sets the conditions. o is nil without a StatefulSet.
+func (c *check) report(o *diagnose.Observed, outcome external.Outcome, isRouted bool) {
 	c.object.Status.ObservedGeneration = c.object.Generation
-	set := func(kind string, f finding) { c.Report(kind, f.status, f.reason, f.Problem) }
-	quorate := c.quorum()
+	set := func(kind string, f finding) { c.Report(kind, f.status, f.reason, fit(f.Problem)) }
+	quorate := c.quorum(o)
 	// A short silence changes nothing for admission, and should wake nobody.
 	if was := c.Condition(v1alpha1.ConditionQuorate); c.view != nil || was == nil || c.object.Status.MembersCheckedAt.IsZero() {
 		c.announce(was, quorate)
@@ -58,19 +59,13 @@ func (c *check) report(outcome external.Outcome, isRouted bool) {
 	c.reportReplacement()
 	protected := c.protection(outcome, isRouted, quorate)
 	set(v1alpha1.ConditionProtected, protected)
-	set(v1alpha1.ConditionReady, c.readiness(quorate, protected))
-	if c.expiry.Cause != "" {
-		c.expiry.Risk = "After that time, the gate can only count the ready pods."
+	set(v1alpha1.ConditionReady, c.readiness(o, c.reportProblems(o), quorate, protected))
+	if c.expiry.Cause == "" {
+		c.RemoveConditions(v1alpha1.ConditionCertificateExpiring)
+		return
 	}
-	for kind, p := range map[string]v1alpha1.Problem{
-		v1alpha1.ConditionMembersUnmatched: c.unmatched(), v1alpha1.ConditionCertificateExpiring: c.expiry,
-	} {
-		if p.Cause == "" {
-			c.RemoveConditions(kind)
-		} else {
-			c.Report(kind, metav1.ConditionTrue, kind, p)
-		}
-	}
+	c.expiry.Risk = "After that time, the gate can only count the ready pods."
+	c.Report(v1alpha1.ConditionCertificateExpiring, metav1.ConditionTrue, v1alpha1.ConditionCertificateExpiring, c.expiry)
 }
 
 // replacedFor lets whoever has slept through a replacement still find it.
@@ -109,8 +104,14 @@ const (
 	withoutQuorum = "Any pod can be restarted, unless it has the last copy of its data. The volumes stay protected."
 )
 
-func (c *check) quorum() finding {
+func (c *check) quorum(o *diagnose.Observed) finding {
 	described := c.object.Status.StatefulSet
+	steps := func(of func(*diagnose.Observed) []v1alpha1.ProblemStep) []v1alpha1.ProblemStep {
+		if o == nil {
+			return c.checkPods()
+		}
+		return of(o)
+	}
 	unknown := func(reason string, p v1alpha1.Problem) finding {
 		p.Risk, p.ID = whileBlind, reason
 		return finding{metav1.ConditionUnknown, reason, p}
@@ -129,21 +130,19 @@ func (c *check) quorum() finding {
 	case c.isQuorumLost():
 		return no(v1alpha1.ReasonNoQuorum, v1alpha1.Problem{
 			Cause: "etcd has no quorum", Detail: c.failure.detail(), Risk: withoutQuorum, Severity: v1alpha1.SeverityCritical,
-			Steps: c.checkPods(),
+			Steps: steps((*diagnose.Observed).QuorumSteps),
 		})
 	case c.failure.credentials != nil:
 		return unknown(v1alpha1.ReasonCredentialsUnusable,
 			v1alpha1.Problem{Cause: "Cannot use the credentials", Detail: conditions.OneLine(c.failure.credentials)})
 	case c.failure.count(login.IsDenied) > 0 || login.IsDenied(c.failure.view):
 		return unknown(v1alpha1.ReasonCredentialsUnusable, v1alpha1.Problem{
-			Cause: "etcd denies access.",
-			Steps: conditions.Do("Set spec.credentialsRef to a Secret with the password, or the certificate, of a user with the role root"),
+			Cause: "etcd denies access.", Steps: steps((*diagnose.Observed).CredentialSteps),
 		})
 	}
 	return unknown(v1alpha1.ReasonMembersUnknown, v1alpha1.Problem{
 		Cause: "etcd gives no member list", Detail: c.failure.detail(),
-		Steps: conditions.Do("Check that etcd runs, and that no NetworkPolicy keeps the manager from its client port. If etcd uses TLS, " +
-			"set spec.caRef to a Secret with ca.crt, and spec.credentialsRef to one with tls.crt and tls.key if etcd requires them"),
+		Steps: steps((*diagnose.Observed).ConnectionSteps),
 	})
 }
 
@@ -216,9 +215,10 @@ func (c *check) protection(outcome external.Outcome, isRouted bool, quorate find
 	return yes(v1alpha1.ReasonProtected, "Requests that would lose the quorum or data are refused.")
 }
 
-func (c *check) readiness(quorate, protected finding) finding {
+// readiness repeats the problem that best explains why the cluster is not Ready, which is then listed once for both conditions.
+func (c *check) readiness(o *diagnose.Observed, found map[string]v1alpha1.Problem, quorate, protected finding) finding {
 	switch {
-	case c.set == nil:
+	case o == nil:
 		return no(v1alpha1.ReasonStatefulSetUnusable, c.unusable)
 	case c.view == nil && !c.object.Status.MembersCheckedAt.IsZero():
 		return no(v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{Cause: "No member has responded to the last check.", Steps: c.checkPods()})
@@ -226,17 +226,23 @@ func (c *check) readiness(quorate, protected finding) finding {
 		return no(quorate.reason, quorate.Problem)
 	case protected.status != metav1.ConditionTrue:
 		return protected
+	case c.cluster.IsSplit:
+		return no(v1alpha1.ReasonMemberUnhealthy, found[v1alpha1.ConditionClusterSplit])
 	case len(c.view.Alarms) > 0:
-		alarms := slices.Compact(slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(c.view.Alarms))...))))
-		return no(v1alpha1.ReasonAlarmRaised, v1alpha1.Problem{
-			Cause: "etcd has raised the alarm " + strings.Join(alarms, " and ") + ".", Risk: "It refuses writes.",
-			Severity: v1alpha1.SeverityCritical, Steps: conditions.Do("Remove the cause, and then run etcdctl alarm disarm"),
-		})
+		return no(v1alpha1.ReasonAlarmRaised, o.Alarm())
+	}
+	causes := []string{v1alpha1.ConditionMemberNeedsRepair, v1alpha1.ConditionPodCannotStart, v1alpha1.ConditionMemberUnreachable}
+	for _, kind := range causes {
+		if p, ok := found[kind]; ok {
+			return no(v1alpha1.ReasonMemberUnhealthy, p)
+		}
 	}
 	if faults := faultsOf(c.object.Status.Members, members.PodNames(c.set)); len(faults) > 0 {
 		return no(v1alpha1.ReasonMemberUnhealthy, v1alpha1.Problem{
 			Cause: "Not every pod has a healthy voter", Detail: strings.Join(faults, "; "),
-			Risk: "Restarts, evictions and rolling updates wait if they would lose the quorum.", Steps: c.checkPods(),
+			Risk: "Restarts, evictions and rolling updates wait if they would lose the quorum.",
+			Steps: append(conditions.Do("Wait if a pod is starting. This status names the cause once a pod has failed for a minute or two"),
+				c.checkPods()...),
 		})
 	}
 	for _, m := range c.cluster.Members {
@@ -249,24 +255,6 @@ func (c *check) readiness(quorate, protected finding) finding {
 	return yes(v1alpha1.ReasonAsAsked, "Every member is healthy.")
 }
 
-// unmatched also names the members whose pods a scale-down has stopped for good.
-func (c *check) unmatched() v1alpha1.Problem {
-	var names []string
-	for _, m := range c.object.Status.Members {
-		if m.Pod == "" || c.set != nil && *c.set.Spec.Replicas > 0 && !m.Healthy && !slices.Contains(members.PodNames(c.set), m.Pod) {
-			names = append(names, fmt.Sprintf("%.64q (ID %s)", m.Name, m.ID))
-		}
-	}
-	if len(names) == 0 {
-		return v1alpha1.Problem{}
-	}
-	return v1alpha1.Problem{
-		Cause: "etcd lists members that belong to no pod of the StatefulSet", Detail: conditions.List(names, 5),
-		Risk:  "They count towards the quorum, so one that is down can hold up restarts and drains.",
-		Steps: conditions.Do("If such a member is gone for good, remove it with etcdctl member remove and its ID"),
-	}
-}
-
 // faultsOf describes the members that cannot be counted on, and the replicas without a member.
 func faultsOf(listed []v1alpha1.ExternalEtcdMember, replicas []string) (faults []string) {
 	for _, m := range listed {
@@ -276,7 +264,7 @@ func faultsOf(listed []v1alpha1.ExternalEtcdMember, replicas []string) (faults [
 		case m.Role != v1alpha1.RoleVoter:
 			faults = append(faults, name+" is a learner")
 		case m.VolumeDeleted:
-			faults = append(faults, "the volume of "+name+" was deleted, so the member is not counted on until its pod is replaced")
+			faults = append(faults, "the volume of "+name+" was deleted")
 		}
 	}
 	for _, pod := range replicas {

@@ -96,6 +96,9 @@ func (c *Summary) addStatus(o client.Object, known []v1alpha1.Problem, all []met
 			if p.Has(v1alpha1.ConditionStalled) && !p.Has(v1alpha1.ConditionQuorate) {
 				named = v1alpha1.ConditionStalled
 			}
+			if _, isExternal := o.(*v1alpha1.ExternalEtcd); isExternal && p.Has(p.ID) { // Ready only repeats that condition.
+				named = p.ID
+			}
 			condition := *meta.FindStatusCondition(all, named)
 			if named != v1alpha1.ConditionReconciling || p.Code == "" {
 				p.Title, p.Since = titleOf(o, condition), condition.LastTransitionTime.Time

@@ -79,7 +79,7 @@ func (o *Observed) etcdctl(pod *corev1.Pod, args ...string) string {
 	if password == "" && (usesTLS || o.key("password", v1alpha1.KeyRootPassword) != "") {
 		return o.etcdctlInNewPod(pod, url, args)
 	}
-	command := []string{"etcdctl"}
+	command := append([]string{"etcdctl"}, args...)
 	_, hasEndpoints := start.Variables["ETCDCTL_ENDPOINTS"] // etcdctl refuses a flag beside its variable.
 	if !hasEndpoints && start.Settings["listen-client-urls"].Value != "http://0.0.0.0:2379" {
 		command = append(command, "--endpoints="+url)
@@ -89,7 +89,6 @@ func (o *Observed) etcdctl(pod *corev1.Pod, args ...string) string {
 			command = append(command, "--"+pair[0]+"="+file)
 		}
 	}
-	command = append(command, args...)
 	if password != "" {
 		command = []string{"sh", "-c", `ETCDCTL_USER=root ETCDCTL_PASSWORD="` + password + `" ` + shell.Command(command...)}
 	}
@@ -114,7 +113,7 @@ func (o *Observed) etcdctlInNewPod(pod *corev1.Pod, url string, args []string) s
 		"runAsNonRoot": true, "runAsUser": 65534, "allowPrivilegeEscalation": false,
 		"capabilities": object{"drop": []string{"ALL"}}, "seccompProfile": object{"type": "RuntimeDefault"},
 	}}
-	spec, command := object{"containers": []object{container}}, []string{"etcdctl", "--endpoints=" + url}
+	spec, command := object{"containers": []object{container}}, slices.Concat([]string{"etcdctl"}, args, []string{"--endpoints=" + url})
 	if len(pod.Spec.ImagePullSecrets) > 0 {
 		spec["imagePullSecrets"] = pod.Spec.ImagePullSecrets
 	}
@@ -151,7 +150,7 @@ func (o *Observed) etcdctlInNewPod(pod *corev1.Pod, url string, args []string) s
 	return o.kubectl("run", slices.Concat([]string{
 		name, "--rm", "--attach", "--quiet", "--restart=Never", "--image=" + startup.OfPod(pod).Container.Image,
 		"--override-type=strategic", "--overrides=" + toJSON(object{"spec": spec}), "--command", "--",
-	}, command, args)...)
+	}, command)...)
 }
 
 // stepInCluster returns a step that runs etcdctl against a healthy voter. Without one in a pod, the text has the arguments.
@@ -159,6 +158,9 @@ func (o *Observed) stepInCluster(text string, except []*corev1.Pod, args ...stri
 	pods := filter(o.healthyPods(), func(pod *corev1.Pod) bool { return !slices.Contains(except, pod) })
 	if len(pods) == 0 {
 		return do(text + ", with etcdctl " + shell.Command(args...))
+	}
+	if args[0] == "member" { // A change of the members that times out may still take effect.
+		args = append(slices.Clip(args), "--command-timeout=1m")
 	}
 	staying, _ := find(pods, func(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil })
 	return run(text, o.etcdctl(cmp.Or(staying, pods[0]), args...))

@@ -45,7 +45,7 @@ func TestOrdinaryStatesAreNoProblem(t *testing.T) {
 			w.member(1).Started, w.Pods[1].Spec.Containers[0].Args[4] = false, "--initial-cluster-state=existing"
 		}},
 		{"a Service has moved to other pods", plain, func(w world) {
-			w.Services[2].Spec.Selector["app"], w.ServedByOthers = "new", []string{"etcd"}
+			w.Services[2].Spec.Selector["app"], w.Services[2].SelectsOthers = "new", true
 		}},
 		{"two voters share a node", plain, func(w world) {
 			w.unlist(2)
@@ -168,7 +168,7 @@ var brokenSurroundings = []scenario{
 	}},
 	{"the CA is missing", certified, func(w world) { w.isSilent(1, time.Minute, "x509: certificate signed by unknown authority") }},
 	{"the password is missing", asking, func(w world) { w.Object.Status.Pods[0].Answer = v1alpha1.AnswerDenied }},
-	{"the advertised Service is missing", asking, func(w world) { w.Services = slices.Delete(w.Services, 1, 2) }},
+	{"the advertised Service is missing", asking, func(w world) { w.Services[1].Spec = nil }},
 	{"a Service selects no pod", plain, func(w world) { w.Services[2].Spec.Selector["app"] = "other" }},
 	{"no pod is ready", plain, func(w world) { w.isFull(); w.Alarms = nil }},
 	{"two of three voters share a node", plain, func(w world) { w.Pods[2].Spec.NodeName = "node-1" }},

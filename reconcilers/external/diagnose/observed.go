@@ -7,7 +7,6 @@ package diagnose
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -50,9 +49,8 @@ type Observed struct {
 	// CredentialKeys are the keys in the Secret of spec.credentialsRef.
 	CredentialKeys []string
 
-	// Services has those of ServiceNames that exist. ServedByOthers names those of them that select a ready pod of another workload.
-	Services       []*corev1.Service
-	ServedByOthers []string
+	// Services has those of ServiceNames that could be read.
+	Services []Service
 
 	Now time.Time
 }
@@ -105,18 +103,9 @@ func (o *Observed) answerOf(pod string) v1alpha1.ExternalEtcdPod {
 	return answer
 }
 
-// ReplicasOf returns the names of the pods that a StatefulSet wants.
-func ReplicasOf(set *appsv1.StatefulSet) (names []string) {
-	start := cmp.Or(set.Spec.Ordinals, &appsv1.StatefulSetOrdinals{}).Start
-	for i := range *set.Spec.Replicas {
-		names = append(names, fmt.Sprintf("%s-%d", set.Name, start+i))
-	}
-	return names
-}
-
 // wantedPods returns the pods that the StatefulSet wants, and that are not being deleted.
 func (o *Observed) wantedPods() []*corev1.Pod {
-	replicas := ReplicasOf(o.Set)
+	replicas := members.PodNames(o.Set)
 	return filter(o.Pods, func(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil && slices.Contains(replicas, pod.Name) })
 }
 

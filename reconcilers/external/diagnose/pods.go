@@ -68,7 +68,7 @@ func (o *Observed) PodStart() v1alpha1.Problem {
 	}
 	p.Risk = "Its member is down. Keep its volume if the pod can still use it."
 	p.Steps = run("Find the cause in the pod's events", o.kubectl("describe", "pod/"+pod.Name))
-	if pods := []*corev1.Pod{pod}; o.HasMemberList && len(o.divergedPods()) == 0 && len(o.pvcsOf(pod.Name)) > 0 && o.canSpare(pods) {
+	if pods := []*corev1.Pod{pod}; o.HasMemberList && !o.Cluster.IsSplit && len(o.pvcsOf(pod.Name)) > 0 && o.canSpare(pods) {
 		p.Steps = slices.Concat(p.Steps, do("Go on only if the volume is lost, or bound to a node that the pod cannot use any more. "+
 			"The other voters have all the data"), o.rejoin(pods, false))
 	}

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/guard/startup"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -25,7 +26,7 @@ func (o *Observed) QuorumSteps() steps {
 	}
 	survivor := o.survivor()
 	switch {
-	case len(o.divergedPods()) > 0:
+	case o.Cluster.IsSplit:
 		return append(all, do("Follow the steps of the condition "+v1alpha1.ConditionClusterSplit)...)
 	case survivor == nil:
 		return append(all, do("If no member can start with its data, keep the volumes, and restore a backup")...)
@@ -58,7 +59,7 @@ func (o *Observed) survivor() *corev1.Pod {
 
 // startInParallel is needed if Kubernetes would recreate a pod only after a broken one before it has become ready.
 func (o *Observed) startInParallel(pod *corev1.Pod) steps {
-	if o.Set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement || pod.Name == ReplicasOf(o.Set)[0] {
+	if o.Set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement || pod.Name == members.PodNames(o.Set)[0] {
 		return nil
 	}
 	return run("Let "+pod.Name+" start before the pods with lower ordinals. The pods keep running. "+

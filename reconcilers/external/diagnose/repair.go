@@ -24,7 +24,7 @@ type fault struct {
 // Repair is about the pods that will not get a healthy voter by themselves. Its steps add one member, because etcd starts a new member
 // only if initial-cluster equals the member list.
 func (o *Observed) Repair() v1alpha1.Problem {
-	if !o.HasMemberList || len(o.divergedPods()) > 0 {
+	if !o.HasMemberList || o.Cluster.IsSplit {
 		return v1alpha1.Problem{}
 	}
 	if p := cmp.Or(o.forcedCluster(), o.learner()); p != nil {

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/internal/base/conditions"
 )
 
@@ -17,7 +18,7 @@ const retryAfter = time.Minute
 
 // outdatedPods returns the pods that a rolling update has yet to replace, in the order in which it does.
 func (o *Observed) outdatedPods() []*corev1.Pod {
-	replicas, partition := ReplicasOf(o.Set), 0
+	replicas, partition := members.PodNames(o.Set), 0
 	if update := o.Set.Spec.UpdateStrategy.RollingUpdate; update != nil && update.Partition != nil {
 		partition = int(*update.Partition)
 	}
@@ -40,7 +41,7 @@ func (o *Observed) useNewTemplate() steps {
 // Rollout is about a rolling update that does not go on by itself. A repair and an alarm have their own steps for the rolling update.
 func (o *Observed) Rollout() v1alpha1.Problem {
 	outdated, pods := o.outdatedPods(), o.wantedPods()
-	if !o.HasMemberList && !o.Cluster.IsBlind || len(o.Alarms) > 0 || o.Repair().Cause != "" || len(o.divergedPods()) > 0 {
+	if !o.HasMemberList && !o.Cluster.IsBlind || len(o.Alarms) > 0 || o.Repair().Cause != "" || o.Cluster.IsSplit {
 		return v1alpha1.Problem{}
 	}
 	isWhole := len(pods) == int(*o.Set.Spec.Replicas) && len(o.healthyPods()) == len(pods)

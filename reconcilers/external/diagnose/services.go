@@ -15,28 +15,37 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 )
 
-// ServiceNames returns the Services that should lead to a StatefulSet's pods. The required ones are known to be needed. The others are
-// the names that charts give to the clients' Service.
-func ServiceNames(e *v1alpha1.ExternalEtcd, set *appsv1.StatefulSet) (all, required []string) {
+// Service is a Service that should lead to the cluster's pods.
+type Service struct {
+	Name string
+	// Spec is nil if the Service does not exist.
+	Spec *corev1.ServiceSpec
+	// SelectsOthers is true if it leads to the pods of another workload instead, as after a migration.
+	SelectsOthers bool
+}
+
+// ServiceNames returns the Services on which a cluster depends, and those that its members advertise.
+func ServiceNames(e *v1alpha1.ExternalEtcd, set *appsv1.StatefulSet) (names []string) {
 	for _, dependency := range e.Status.StatefulSet.Dependencies {
 		if name, ok := strings.CutPrefix(dependency, "services/"); ok {
-			required = append(required, name)
+			names = append(names, name)
 		}
 	}
 	advertised := startup.OfTemplate(set, set.Name+"-0").Settings["advertise-client-urls"].Value
 	for _, text := range strings.SplitN(advertised, ",", 4) {
 		if u, err := url.Parse(text); err == nil {
 			if parts := strings.Split(u.Hostname(), "."); len(parts) > 2 && parts[1] == set.Namespace && parts[2] == "svc" {
-				required = append(required, parts[0])
+				names = append(names, parts[0])
 			}
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(required, []string{set.Name, set.Name + "-client"})))), required
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
-// Selects reports whether a Service selects a pod.
-func Selects(service *corev1.Service, pod *corev1.Pod) bool {
-	return len(service.Spec.Selector) > 0 && labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
+// Selects reports whether the Service selects a pod.
+func (s Service) Selects(pod *corev1.Pod) bool {
+	return labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.Labels))
 }
 
 // Service is about a Service through which clients reach no pod.
@@ -46,17 +55,14 @@ func (o *Observed) Service() v1alpha1.Problem {
 		return v1alpha1.Problem{}
 	}
 	const risk = "Nothing that connects through it reaches etcd."
-	_, required := ServiceNames(o.Object, o.Set)
-	for _, name := range required {
-		if !slices.ContainsFunc(o.Services, func(s *corev1.Service) bool { return s.Name == name }) {
-			return v1alpha1.Problem{Cause: "Service " + name + " does not exist.", Risk: risk, Steps: o.reinstall()}
-		}
-	}
 	for _, service := range o.Services {
-		selected := filter(pods, func(pod *corev1.Pod) bool { return Selects(service, pod) })
+		if service.Spec == nil {
+			return v1alpha1.Problem{Cause: "Service " + service.Name + " does not exist.", Risk: risk, Steps: o.reinstall()}
+		}
+		selected := filter(pods, service.Selects)
 		p := v1alpha1.Problem{Cause: "Service " + service.Name + " has no endpoints", Risk: risk}
 		switch {
-		case len(service.Spec.Selector) == 0 || slices.Contains(o.ServedByOthers, service.Name):
+		case len(service.Spec.Selector) == 0 || service.SelectsOthers:
 		case len(selected) == 0:
 			patch := []object{{"op": "replace", "path": "/spec/selector", "value": o.Set.Spec.Template.Labels}}
 			if selector := o.Set.Spec.Selector; len(selector.MatchExpressions) == 0 {

@@ -10,10 +10,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-func (o *Observed) divergedPods() []v1alpha1.ExternalEtcdPod {
-	return filter(o.Object.Status.Pods, func(p v1alpha1.ExternalEtcdPod) bool { return p.Diverged })
-}
-
 // side is the pods that have answered for one cluster.
 type side struct {
 	cluster  v1alpha1.HexID
@@ -50,10 +46,10 @@ func (o *Observed) sides() (protected side, others []side) {
 
 // Split is about pods that have other data than the protected cluster. Its steps keep the protected cluster.
 func (o *Observed) Split() v1alpha1.Problem {
-	protected, others := o.sides()
-	if len(others) == 0 {
+	if !o.Cluster.IsSplit {
 		return v1alpha1.Problem{}
 	}
+	protected, others := o.sides()
 	p := v1alpha1.Problem{
 		Severity: v1alpha1.SeverityCritical, Cause: "The pods have split into clusters with different data.",
 		Risk: "Clients read and write whichever they reach. No volume is safe to delete before you have checked both sides, " +

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/internal/base/conditions"
 )
 
@@ -17,7 +18,7 @@ func labelsOf(all []member) (labels []string) {
 
 // Unmatched is about the members without a pod, which include those whose pods a scale-down has stopped for good.
 func (o *Observed) Unmatched() v1alpha1.Problem {
-	replicas := ReplicasOf(o.Set)
+	replicas := members.PodNames(o.Set)
 	unmatched := filter(o.Object.Status.Members, func(m member) bool {
 		return m.Pod == "" || len(replicas) > 0 && !m.Healthy && !slices.Contains(replicas, m.Pod)
 	})

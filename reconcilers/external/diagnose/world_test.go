@@ -80,10 +80,8 @@ spec:
 		Object: e, Set: set, HasMemberList: true, PeerURLs: map[v1alpha1.HexID][]string{}, Errors: map[string]error{}, Revision: 905, Now: now,
 	}}
 	for _, name := range []string{"peers", "clients", "etcd"} {
-		w.Services = append(w.Services, &corev1.Service{
-			ObjectMeta: metav1.ObjectMeta{Name: name},
-			Spec:       corev1.ServiceSpec{Selector: map[string]string{"app": "etcd"}, PublishNotReadyAddresses: name == "peers"},
-		})
+		spec := &corev1.ServiceSpec{Selector: map[string]string{"app": "etcd"}, PublishNotReadyAddresses: name == "peers"}
+		w.Services = append(w.Services, Service{Name: name, Spec: spec})
 	}
 	for i := range 3 {
 		w.addMember(i)
