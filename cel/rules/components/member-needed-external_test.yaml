@@ -138,6 +138,9 @@ cases:
 - name: one of two replicas
   live: {external: {status: {members: [*m0, *m1]}}, statefulSet: {spec: {replicas: 2}}, pods: [*p0, *p1]}
   expect: allow
+- name: the ready pod of a second replica that is no member
+  live: {external: {status: {members: [*m1]}}, statefulSet: {spec: {replicas: 2}}, pods: [*p0, *p1]}
+  expect: deny
 - name: one of two replicas while the other is new
   live: {external: {status: {members: [*m0]}}, statefulSet: {spec: {replicas: 2}}, pods: [*p0, *p1]}
   expect: deny

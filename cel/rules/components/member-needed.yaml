@@ -6,7 +6,7 @@ operations: [DELETE]
 variables:
 - name: isNoVoter
   expression: |
-    cluster.isExternal ? cluster.risksData && variables.takesOnlyFormerMembers : cluster.voters > 0 && !variables.targets.exists(m, m.votes)
+    cluster.isExternal ? variables.takesOnlyFormerMembers : cluster.voters > 0 && !variables.targets.exists(m, m.votes)
 # An Etcd of one or two members can never spare a voter, so there it is enough that all others are available.
 - name: canRestart
   expression: |

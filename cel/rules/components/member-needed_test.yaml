@@ -112,6 +112,10 @@ cases:
     pods: [*p0, *p1, {metadata: {name: orders-3}, status: *up}, {metadata: {name: orders-4}, status: *up}]
     pvcs: [*c0, *c1, {metadata: {name: data-orders-3}}, {metadata: {name: data-orders-4}}]
   expect: allow
+- {name: a pod beside the only voter, live: {etcd: {status: {members: [*m1]}}}, expect: allow}
+- name: one of three own voters beside a pod that does not vote yet
+  live: {pods: [*p0, *p1, *p2, {metadata: {name: orders-3}, status: *down}]}
+  expect: allow
 - name: a second pod of three beside two foreign voters
   live: {etcd: {status: {members: [*m0, *m1, *sick2, *source0, *source1]}}}
   expect: deny
@@ -138,6 +142,9 @@ cases:
   expect: deny
 - name: one pod of three beside three foreign voters
   live: {etcd: {status: {members: &six [*m0, *m1, *m2, *source0, *source1, {<<: *source1, id: b2}]}}}
+  expect: allow
+- name: one pod of three beside four foreign voters
+  live: {etcd: {status: {members: [*m0, *m1, *m2, *source0, *source1, {<<: *source1, id: b2}, {<<: *source1, id: b3}]}}}
   expect: allow
 - name: a second pod of three, while the other side may evict one of its three
   live: {etcd: {status: {members: *six}}, pods: [*p0, *p1]}

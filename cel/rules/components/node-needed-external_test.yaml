@@ -42,3 +42,4 @@ cases:
 - {name: a second pod while the members are unknown, live: {external: *unknown, pods: [*p0, *p1]}, expect: deny}
 - {name: the last pod of the chart, live: {external: *unknown, pods: [*p0]}, expect: allow}
 - {name: a pod that a scale-down has left, live: {pods: [*p0, *p1, *p2, {metadata: {name: etcd-3}, status: *up}]}, expect: allow}
+- {name: with the override, old: {metadata: {annotations: {quorate.dev/skip-protection: 'true'}}}, live: {pods: [*p0, *p1]}, expect: allow}

@@ -33,6 +33,7 @@ cases:
     (node-stops-small-etcd)
 - {name: a member that is down, live: {pods: [{<<: *p0, status: *down}, *p1]}, warnings: []}
 - {name: three members, live: {etcd: {spec: {replicas: 3}, status: {members: [*m0, *m1, *m2]}}, pods: [*p0, *p1, *p2]}, warnings: []}
+- {name: an Etcd without a cluster, live: {etcd: {status: {clusterID: null}}}, warnings: []}
 - {name: a deleted Etcd, live: {etcd: null}, warnings: []}
 - name: a member with a Terminating PVC
   live: {pvcs: [{metadata: {name: data-orders-0, deletionTimestamp: '2030-01-02T15:04:05Z'}}]}

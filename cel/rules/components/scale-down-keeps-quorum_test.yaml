@@ -171,3 +171,12 @@ cases:
   live: {external: {status: {pods: [{name: etcd-2, answer: None, diverged: true}]}}}
   expect: deny
   messageContains: has pods with the data of different clusters. The data of the stopped members would be deleted.
+- name: a voter and a former member
+  live: {external: {status: {members: [*m0, *m1]}}}
+  expect: deny
+  messageContains: with "etcdctl member remove a1". To go
+- name: a pod that an outdated list does not have, while the members are unknown
+  patch: {spec: {replicas: 2}}
+  live: {external: {status: {membersCheckedAt: null, members: [*m0, *m1, {<<: *m2, role: learner}]}}}
+  expect: deny
+  messageContains: *unknown-message

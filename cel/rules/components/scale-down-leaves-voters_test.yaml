@@ -50,3 +50,4 @@ cases:
     etcdctl member remove a1; etcdctl member remove a2 (scale-down-leaves-voters)
 - {name: a scale-out, patch: {spec: {replicas: 5}}}
 - {name: a broken cluster is stopped, patch: {spec: {replicas: 0}}, live: {external: {status: {membersCheckedAt: null}}, pods: []}}
+- {name: a former member, patch: {spec: {replicas: 2}}, live: {external: {status: {members: [*m0, *m1]}}}}

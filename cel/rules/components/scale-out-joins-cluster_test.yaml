@@ -45,3 +45,7 @@ cases:
   live: {external: {status: {members: null}}, statefulSet: {spec: {replicas: 0}}}
   expect: deny
 - {name: an update that adds no pod, patch: {spec: {replicas: 1, minReadySeconds: 5}}, expect: allow}
+- name: beside a member that has lost its volume
+  live: {statefulSet: {spec: {replicas: 2}}, pods: [{metadata: {name: etcd-1}}]}
+  expect: deny
+  messageContains: 'refused: etcd-2 would start'

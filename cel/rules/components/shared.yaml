@@ -34,7 +34,7 @@ variables:
 # down outside the StatefulSet may be that member.
 - name: takesOnlyFormerMembers
   expression: |
-    cluster.isExternal && live.external.status.statefulSet.replicas == cluster.replicas
+    live.external.status.statefulSet.replicas == cluster.replicas
     && variables.targets.all(m, !m.votes && !m.mayServe)
     && cluster.members.all(m, !m.isForeign || m.isHealthy)
     && size(variables.remaining) > cluster.listedVoters / 2
