@@ -93,6 +93,15 @@ var brokenMembers = []scenario{
 		w.Object.Spec.CredentialsRef.Name, w.CredentialKeys = "login", []string{"username", "password"}
 	}},
 	{"one voter is left for a script that waits for two", asking, func(w world) { w.isRemoved(1, 2) }},
+	{"a pod waits for the member before it", plain, func(w world) {
+		w.restarts(1, 10*time.Second)
+		w.member(1).Started = false
+		w.isRemoved(2)
+	}},
+	{"the PVC of one of two voters was deleted", plain, func(w world) {
+		w.unlist(2)
+		w.Pods, *w.Set.Spec.Replicas, w.member(1).VolumeDeleted = w.Pods[:2], 2, true
+	}},
 	{"a learner", plain, func(w world) { w.member(1).Role = v1alpha1.RoleLearner; w.isRemoved(2) }},
 	{"a repair that has bypassed the script is not finished", asking, func(w world) {
 		w.wasRepaired("command")

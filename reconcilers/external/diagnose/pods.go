@@ -93,7 +93,7 @@ func (o *Observed) imageSteps(pod *corev1.Pod, container corev1.Container) steps
 		if running, ok := containerOf(&other.Spec, container.Name); ok && running.Image != container.Image && whyNotStarted(other) == "" {
 			return slices.Concat(
 				run("Go back to the image of "+other.Name, o.kubectl("set image", o.setRef(), asRepair, container.Name+"="+running.Image)),
-				replace, do("Correct the image in the chart's values. If Helm 4 reports a conflict with "+fieldManager+", add --force-conflicts"))
+				replace, do("Correct the image in the chart's values. "+aboutConflicts))
 		}
 	}
 	return slices.Concat(run("Read the registry's answer in the pod's events", o.kubectl("describe", "pod/"+pod.Name)),

@@ -25,6 +25,10 @@ func (o *Observed) rejoin(pods []*corev1.Pod, needsOverride bool) steps {
 			all = append(all, o.stepInCluster("Remove the old member of "+pod.Name, pods, "member", "remove", string(m.ID))...)
 		}
 	}
+	// Admission counts a removed member until the manager's next check, and then one of two voters is no quorum.
+	if len(remaining) <= len(o.Object.Status.Members)/2 && !needsOverride {
+		return append(all, readAgain...)
+	}
 	all = slices.Concat(all, o.emptyPods(pods, needsOverride), plan.add)
 	if !plan.isComplete {
 		return append(all, readAgain...)

@@ -27,7 +27,7 @@ func (o *Observed) Repair() v1alpha1.Problem {
 	if !o.HasMemberList || o.Cluster.IsSplit {
 		return v1alpha1.Problem{}
 	}
-	if p := cmp.Or(o.forcedCluster(), o.learner()); p != nil {
+	if p := cmp.Or(o.forcedCluster(), o.joining()); p != nil {
 		return *p
 	}
 	faults := o.faults()
@@ -165,15 +165,18 @@ func (o *Observed) dataOf(pods []*corev1.Pod) string {
 	return named("PVC", pvcs)
 }
 
-// learner comes before any other repair, because etcd admits only one learner.
-func (o *Observed) learner() *v1alpha1.Problem {
-	m, ok := find(o.Object.Status.Members, func(m member) bool { return m.Role == v1alpha1.RoleLearner && m.Pod != "" })
+// joining is about a member that was added, and does not vote yet. It comes before any other repair, because etcd adds one at a time.
+func (o *Observed) joining() *v1alpha1.Problem {
+	m, ok := find(o.Object.Status.Members, func(m member) bool { return (m.Role == v1alpha1.RoleLearner || !m.Started) && m.Pod != "" })
 	pod := o.pod(m.Pod)
 	switch {
-	case !ok || pod == nil || o.faultOf(pod).cause != "":
+	case !ok || pod == nil || whyNotStarted(pod) != "" && o.hasLasted(pod.CreationTimestamp.Time, startTimeout) ||
+		o.faultOf(pod).cause != "":
 		return nil
-	case !m.Healthy:
-		return &v1alpha1.Problem{Cause: "The learner in " + m.Pod + " is starting.", Risk: o.margin(), Steps: readAgain}
+	case !m.Healthy && len(o.faults()) == 0 && !o.Cluster.IsSplit:
+		return nil
+	case !m.Healthy || m.Role != v1alpha1.RoleLearner:
+		return &v1alpha1.Problem{Cause: "More pods have to join once the member in " + m.Pod + " has started.", Steps: readAgain}
 	}
 	return &v1alpha1.Problem{
 		Cause: "The member in " + m.Pod + " is a learner, which does not vote.", Risk: o.margin(),

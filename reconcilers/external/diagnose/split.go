@@ -62,8 +62,7 @@ func (o *Observed) Split() v1alpha1.Problem {
 		existing := filter(o.Pods, func(pod *corev1.Pod) bool { return slices.Contains(other.pods, pod.Name) })
 		pods = append(pods, existing...)
 		if pod, ok := find(existing, func(pod *corev1.Pod) bool { return o.answerOf(pod.Name).Answer != v1alpha1.AnswerNone }); ok {
-			p.Steps = append(p.Steps, run("List the first keys that clients have written to "+named("pod", other.pods),
-				o.etcdctl(pod, "get", "", "--from-key", "--keys-only", "--limit=50", "--consistency=s"))...)
+			p.Steps = append(p.Steps, o.listKeys(pod, other)...)
 		}
 	}
 	p.Detail = "Quorate protects " + protected.String() + ". The other side is " + strings.Join(described, ", and ") + "."
@@ -77,14 +76,23 @@ func (o *Observed) Split() v1alpha1.Problem {
 	}
 	p.Steps = append(p.Steps, do("Stop the clients, and copy the keys that you need from there. The next steps delete "+o.dataOf(pods)+
 		" for good. If that is the data to keep, stop here, back it up, and restore it into all pods")...)
-	if learner := o.learner(); o.HasMemberList && learner != nil {
-		p.Steps = learner.Steps
+	if joining := o.joining(); o.HasMemberList && joining != nil {
+		p.Steps = joining.Steps
 	} else if o.HasMemberList {
 		p.Steps = append(p.Steps, o.rejoin(pods, true)...)
 	} else {
 		p.Steps = slices.Concat(p.Steps, o.keepFromBootstrapping(), o.emptyPods(pods, true), readAgain)
 	}
 	return p
+}
+
+func (o *Observed) listKeys(pod *corev1.Pod, of side) steps {
+	text := "List the first keys that clients have written to " + named("pod", of.pods)
+	command := o.etcdctl(pod, "get", "", "--from-key", "--keys-only", "--limit=50", "--consistency=s")
+	if strings.HasPrefix(command, "kubectl run") {
+		text += ". kubectl can miss the output of a short pod, so repeat this if it prints nothing"
+	}
+	return run(text, command)
 }
 
 // keepFromBootstrapping keeps emptied pods from forming a cluster again while the protected one has no quorum.

@@ -17,6 +17,8 @@ const fieldManager = "quorate-repair"
 
 const asRepair = "--field-manager=" + fieldManager
 
+const aboutConflicts = "Whenever an upgrade with Helm 4 reports a conflict with " + fieldManager + ", repeat it with --force-conflicts"
+
 // setting is a value for one of etcd's flags.
 type setting struct{ flag, value string }
 
@@ -121,5 +123,5 @@ func (o *Observed) finish(isScriptBypassed, isPaused bool) (all steps) {
 		all = append(all, o.resume("Resume rolling updates, which restarts the pods one at a time")...)
 	}
 	values := "If the chart has a value initialClusterState, set it to existing, so that the next upgrade keeps this repair. "
-	return append(all, do(values+"If Helm 4 reports a conflict with "+fieldManager+", add --force-conflicts to that upgrade")...)
+	return append(all, do(values+aboutConflicts)...)
 }

@@ -44,6 +44,7 @@ func (o *Observed) Unmatched() v1alpha1.Problem {
 		}
 	}
 	if len(pvcs) > 0 {
+		p.Steps = append(p.Steps, o.await("Wait until Quorate has seen the removal", v1alpha1.ConditionReady)...)
 		p.Steps = append(p.Steps, run("The data of a removed member is safe to delete, and would keep a later scale-out from joining",
 			o.kubectl("delete", append(pvcs, "--wait=false")...))...)
 	}
