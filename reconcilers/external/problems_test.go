@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd"
 )
@@ -62,6 +63,23 @@ func TestServiceThatHasMovedToOtherPodsIsNoProblem(t *testing.T) {
 	must(t, w.Client.Create(t.Context(), pod))
 	if all := w.check(time.Second).Status.Problems; len(all) > 0 {
 		t.Errorf("got %+v", all)
+	}
+}
+
+func TestRiskPromisesNoMoreThanTheGateDoes(t *testing.T) {
+	for want, c := range map[string]struct {
+		outcome   external.Outcome
+		overrides []v1alpha1.Override
+	}{
+		"Pods. The volumes stay protected.":                                                    {},
+		"Pods. The volumes stay protected. Neither holds for the objects in status.overrides.": {overrides: []v1alpha1.Override{{}}},
+		"The gate only warns of dangerous requests.":                                           {outcome: external.Outcome{IsWarning: true}},
+		"The gate checks no request.":                                                          {outcome: external.Outcome{Err: external.ErrOff}},
+	} {
+		check := &check{object: &v1alpha1.ExternalEtcd{Status: v1alpha1.ExternalEtcdStatus{Overrides: c.overrides}}}
+		if got := check.gateRisk("Pods.", c.outcome); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 

@@ -50,7 +50,7 @@ func no(reason string, p v1alpha1.Problem) finding {
 func (c *check) report(o *diagnose.Observed, outcome external.Outcome, isRouted bool) {
 	c.object.Status.ObservedGeneration = c.object.Generation
 	set := func(kind string, f finding) { c.Report(kind, f.status, f.reason, fit(f.Problem)) }
-	quorate := c.quorum(o)
+	quorate := c.quorum(o, outcome)
 	// A short silence changes nothing for admission, and should wake nobody.
 	if was := c.Condition(v1alpha1.ConditionQuorate); c.view != nil || was == nil || c.object.Status.MembersCheckedAt.IsZero() {
 		c.announce(was, quorate)
@@ -100,11 +100,24 @@ func (c *check) announce(was *metav1.Condition, now finding) {
 
 // What the gate does without a member list.
 const (
-	whileBlind    = "The gate counts the ready pods instead of the members, and lets one go at a time. The volumes stay protected."
-	withoutQuorum = "Any pod can be restarted, unless it has the last copy of its data. The volumes stay protected."
+	whileBlind    = "The gate counts the ready pods instead of the members, and lets one go at a time."
+	withoutQuorum = "The gate admits the restart of any pod, unless that has the last copy of its data."
 )
 
-func (c *check) quorum(o *diagnose.Observed) finding {
+// gateRisk adds what holds for the volumes to a sentence on the pods.
+func (c *check) gateRisk(onPods string, outcome external.Outcome) string {
+	switch {
+	case outcome.Err != nil:
+		return "The gate checks no request."
+	case outcome.IsWarning || outcome.IsDowngraded:
+		return "The gate only warns of dangerous requests."
+	case len(c.object.Status.Overrides) > 0:
+		return onPods + " The volumes stay protected. Neither holds for the objects in status.overrides."
+	}
+	return onPods + " The volumes stay protected."
+}
+
+func (c *check) quorum(o *diagnose.Observed, outcome external.Outcome) finding {
 	described := c.object.Status.StatefulSet
 	steps := func(of func(*diagnose.Observed) []v1alpha1.ProblemStep) []v1alpha1.ProblemStep {
 		if o == nil {
@@ -113,7 +126,7 @@ func (c *check) quorum(o *diagnose.Observed) finding {
 		return of(o)
 	}
 	unknown := func(reason string, p v1alpha1.Problem) finding {
-		p.Risk, p.ID = whileBlind, reason
+		p.Risk, p.ID = c.gateRisk(whileBlind, outcome), reason
 		return finding{metav1.ConditionUnknown, reason, p}
 	}
 	switch {
@@ -129,8 +142,8 @@ func (c *check) quorum(o *diagnose.Observed) finding {
 		return no(v1alpha1.ReasonHibernated, conditions.Plain("The StatefulSet has no replicas."))
 	case c.isQuorumLost():
 		return no(v1alpha1.ReasonNoQuorum, v1alpha1.Problem{
-			Cause: "etcd has no quorum", Detail: c.failure.detail(), Risk: withoutQuorum, Severity: v1alpha1.SeverityCritical,
-			Steps: steps((*diagnose.Observed).QuorumSteps),
+			Cause: "etcd has no quorum", Detail: c.failure.detail(), Risk: c.gateRisk(withoutQuorum, outcome),
+			Severity: v1alpha1.SeverityCritical, Steps: steps((*diagnose.Observed).QuorumSteps),
 		})
 	case c.failure.credentials != nil:
 		return unknown(v1alpha1.ReasonCredentialsUnusable,
@@ -208,9 +221,10 @@ func (c *check) protection(outcome external.Outcome, isRouted bool, quorate find
 	case outcome.IsDowngraded:
 		return yes(v1alpha1.ReasonOnlyWarning, "Dangerous requests are admitted with a warning, because componentProtection is Warn.")
 	case c.cluster.IsBlind && quorate.status == metav1.ConditionUnknown:
-		return yes(v1alpha1.ReasonPodsCounted, "The members are unknown. "+whileBlind)
+		return yes(v1alpha1.ReasonPodsCounted, "The members are unknown. "+c.gateRisk(whileBlind, outcome))
 	case len(c.object.Status.Overrides) > 0:
-		return yes(v1alpha1.ReasonOverridden, "Requests that would lose the quorum or data are refused, except for the objects in status.overrides.")
+		return yes(v1alpha1.ReasonOverridden,
+			"Requests that would lose the quorum or data are refused, except for the objects in status.overrides.")
 	}
 	return yes(v1alpha1.ReasonProtected, "Requests that would lose the quorum or data are refused.")
 }

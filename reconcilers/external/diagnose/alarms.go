@@ -52,8 +52,8 @@ func (o *Observed) fullDatabase() v1alpha1.Problem {
 	if !slices.ContainsFunc(o.Pods, conditions.IsPodReady) {
 		p.Risk += " The alarm makes every pod unready, so the clients' Service has no endpoints, and reads fail too."
 	}
-	if o.template().Variables["ETCD_DISASTER_RECOVERY"] == "yes" {
-		p.Risk += " Restart no pod: the chart's disaster recovery would replace its data with the last snapshot."
+	if o.restoresAtStart() {
+		p.Risk = conditions.Sentences(p.Risk, aboutRestoreAtStart)
 	} else if pod, ok := find(o.outdatedPods(), o.hasOtherQuota); ok {
 		p.Detail = "The pod template has another quota, but a rolling update stops at the first pod that stays unready."
 		p.Steps = slices.Concat(o.useNewTemplate(),

@@ -76,6 +76,9 @@ func (o *Observed) clientURL(pod *corev1.Pod) string {
 func (o *Observed) etcdctl(pod *corev1.Pod, args ...string) string {
 	start, url := startup.OfPod(pod), o.clientURL(pod)
 	usesTLS, password := strings.HasPrefix(url, "https:"), passwordInPod(start)
+	if name := o.Object.Spec.CredentialsRef.Name; name != "" && name != secretOfPassword(pod) { // The pod's may be out of date.
+		password = ""
+	}
 	if password == "" && (usesTLS || o.key("password", v1alpha1.KeyRootPassword) != "") {
 		return o.etcdctlInNewPod(pod, url, args)
 	}

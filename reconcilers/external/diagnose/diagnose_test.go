@@ -102,6 +102,22 @@ var brokenMembers = []scenario{
 		w.unlist(2)
 		w.Pods, *w.Set.Spec.Replicas, w.member(1).VolumeDeleted = w.Pods[:2], 2, true
 	}},
+	{"a volume that has never answered", plain, func(w world) {
+		w.crashes(0)
+		w.member(0).Started, w.Object.Status.Pods[0].ClusterID, w.Object.CreationTimestamp = false, "", ago(time.Minute)
+	}},
+	{"a script that starts from a snapshot", asking, func(w world) { w.isEmptied(1); w.setVariable("ETCD_START_FROM_SNAPSHOT", "yes") }},
+	{"a repair beside a partition", obeying, func(w world) {
+		w.isEmptied(1)
+		w.Set.Spec.UpdateStrategy.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{Partition: new(int32(2))}
+	}},
+	{"the pods' password is not that of the credentials", asking, func(w world) {
+		w.member(1).Role, w.Object.Spec.CredentialsRef.Name, w.CredentialKeys = v1alpha1.RoleLearner, "login", []string{"password"}
+	}},
+	{"a scale-down has left other data", plain, func(w world) {
+		w.isSilent(2, time.Minute, "it is not running")
+		w.Pods, *w.Set.Spec.Replicas, w.Object.Status.Pods[2].Diverged = w.Pods[:2], 2, true
+	}},
 	{"a learner", plain, func(w world) { w.member(1).Role = v1alpha1.RoleLearner; w.isRemoved(2) }},
 	{"a repair that has bypassed the script is not finished", asking, func(w world) {
 		w.wasRepaired("command")
@@ -136,11 +152,20 @@ var brokenClusters = []scenario{
 		w.losesMemberList()
 		w.PVCs[2].DeletionTimestamp = new(ago(time.Minute))
 	}},
-	{"a forced cluster", plain, func(w world) {
-		w.isRemoved(1, 2)
-		forced := corev1.EnvVar{Name: "ETCD_FORCE_NEW_CLUSTER", Value: "true"}
-		w.container().Env = append(w.container().Env, forced)
-		w.Pods[0].Spec.Containers[0].Env = w.container().Env
+	{"a lost quorum with disaster recovery", asking, func(w world) { w.losesMemberList(); w.setVariable("ETCD_DISASTER_RECOVERY", "yes") }},
+	{"a lost quorum whose survivor is behind", plain, func(w world) { w.losesMemberList(); w.Object.Status.Revision++ }},
+	{"a split whose survivor is behind", plain, func(w world) { w.diverge(1, 2); w.losesMemberList(); w.Object.Status.Revision++ }},
+	{"a quorum that was lost before the first check", plain, func(w world) { w.losesMemberList(); w.Object.Status.Members = nil }},
+	{"a forced cluster, and a Pending pod with the flag", plain, func(w world) {
+		w.waits(1, time.Second, "ContainerCreating", 0)
+		w.unlist(1)
+		w.isRemoved(2)
+		w.setVariable("ETCD_FORCE_NEW_CLUSTER", "true")
+		w.Pods[0].Spec.Containers[0].Env, w.Pods[1].Spec.Containers[0].Env = w.container().Env, w.container().Env
+	}},
+	{"a removed member beside a corrupt one", asking, func(w world) {
+		w.isRemoved(2)
+		w.Alarms = map[v1alpha1.HexID][]string{"a1": {"CORRUPT"}}
 	}},
 	{"a full database", asking, func(w world) { w.isFull() }},
 	{"a full database with a larger quota in one pod", plain, func(w world) {
@@ -174,6 +199,17 @@ var brokenSurroundings = []scenario{
 		w.isSilent(1, time.Minute, "deadline exceeded")
 		w.isSilent(2, time.Minute, "deadline exceeded")
 		w.losesMemberList()
+	}},
+	{"no pod answers", plain, func(w world) {
+		for i := range w.Pods {
+			w.isSilent(i, time.Minute, "i/o timeout")
+		}
+		w.losesMemberList()
+	}},
+	{"a silent pod has a deleted PVC", plain, func(w world) { w.isSilent(1, time.Minute, "i/o timeout"); w.member(1).VolumeDeleted = true }},
+	{"a certificate is denied", asking, func(w world) { withCertificates(w); w.Object.Status.Pods[0].Answer = v1alpha1.AnswerDenied }},
+	{"the annotations name another namespace's release", plain, func(w world) {
+		w.Services[0].Spec, w.Set.Annotations["meta.helm.sh/release-namespace"] = nil, "kube-system"
 	}},
 	{"the CA is missing", certified, func(w world) { w.isSilent(1, time.Minute, "x509: certificate signed by unknown authority") }},
 	{"the password is missing", asking, func(w world) { w.Object.Status.Pods[0].Answer = v1alpha1.AnswerDenied }},

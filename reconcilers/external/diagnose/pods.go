@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -69,8 +68,8 @@ func (o *Observed) PodStart() v1alpha1.Problem {
 	p.Risk = "Its member is down. Keep its volume if the pod can still use it."
 	p.Steps = run("Find the cause in the pod's events", o.kubectl("describe", "pod/"+pod.Name))
 	if pods := []*corev1.Pod{pod}; o.HasMemberList && !o.Cluster.IsSplit && len(o.pvcsOf(pod.Name)) > 0 && o.canSpare(pods) {
-		p.Steps = slices.Concat(p.Steps, do("Go on only if the volume is lost, or bound to a node that the pod cannot use any more. "+
-			"The other voters have all the data"), o.rejoin(pods, false))
+		text := "Go on only if the volume is lost, or bound to a node that the pod cannot use any more. "
+		p.Steps = slices.Concat(p.Steps, do(text+cmp.Or(o.doubtAbout(pods), "The cluster keeps all its data")), o.rejoin(pods, false))
 	}
 	return p
 }
@@ -147,15 +146,15 @@ func (o *Observed) ConnectionSteps() steps {
 		return all
 	}
 	all = append(all, o.logs("Otherwise, check whether etcd hangs", pod)...)
-	refs := []string{"pod/" + pod.Name}
-	if o.HasMemberList {
-		return append(all, run("Only if it hangs, restart it", o.kubectl("delete", refs...))...)
-	}
-	if startup.IsEphemeral(o.Set) {
+	if !o.keepsData(pod) || o.restoresAtStart() || o.Cluster.IsSplit {
 		return all
 	}
-	return slices.Concat(all, o.override("Only if it hangs, allow its restart, which Quorate cannot judge", refs...),
-		run("Restart it", o.kubectl("delete", refs...)))
+	// Only a member without a leader shows that the silent pods are more than cut off from the manager.
+	isWitness := func(p v1alpha1.ExternalEtcdPod) bool { return p.Answer == v1alpha1.AnswerNoLeader && p.Steady }
+	if !o.HasMemberList && slices.ContainsFunc(o.Object.Status.Pods, isWitness) {
+		all = append(all, o.override("Only if it hangs, allow its restart, which Quorate cannot judge", "pod/"+pod.Name)...)
+	}
+	return append(all, run("Only if it hangs, restart it", o.kubectl("delete", "pod/"+pod.Name))...)
 }
 
 func (o *Observed) certificateSteps(pod *corev1.Pod) steps {
@@ -170,15 +169,10 @@ func (o *Observed) certificateSteps(pod *corev1.Pod) steps {
 
 // CredentialSteps returns the steps for an etcd that denies access.
 func (o *Observed) CredentialSteps() steps {
-	if len(o.Pods) > 0 {
-		secret := secretOfFile(o.Pods[0], "root-password-file")
-		for _, variable := range startup.OfPod(o.Pods[0]).Container.Env {
-			if from := variable.ValueFrom; variable.Name == "ETCD_ROOT_PASSWORD" && from != nil && from.SecretKeyRef != nil {
-				secret = from.SecretKeyRef.Name
-			}
-		}
-		if secret != "" && secret != o.Object.Spec.CredentialsRef.Name {
-			return run(fmt.Sprintf("Use the password that the pods have in Secret %s", secret), o.setReference("credentialsRef", secret))
+	// The password's Secret cannot take the place of one with certificates.
+	if len(o.Pods) > 0 && o.key("ca.crt", "tls.crt", "cert.pem") == "" {
+		if secret := secretOfPassword(o.Pods[0]); secret != "" && secret != o.Object.Spec.CredentialsRef.Name {
+			return run("Use the password that the pods have in Secret "+secret, o.setReference("credentialsRef", secret))
 		}
 	}
 	return do("Set spec.credentialsRef to a Secret with the current password, or the certificate, of a user with the role root")
@@ -187,6 +181,16 @@ func (o *Observed) CredentialSteps() steps {
 func (o *Observed) setReference(field, secret string) string {
 	patch := object{"spec": object{field: object{"name": secret}}}
 	return o.kubectl("patch", "externaletcd/"+o.Object.Name, "--type=merge", "-p", toJSON(patch))
+}
+
+// secretOfPassword returns the Secret from which Bitnami's chart gives root's password to a pod.
+func secretOfPassword(pod *corev1.Pod) string {
+	for _, variable := range startup.OfPod(pod).Container.Env {
+		if from := variable.ValueFrom; variable.Name == "ETCD_ROOT_PASSWORD" && from != nil && from.SecretKeyRef != nil {
+			return from.SecretKeyRef.Name
+		}
+	}
+	return secretOfFile(pod, "root-password-file")
 }
 
 // secretOfFile returns the Secret that is mounted where a setting names a file. Of a projected volume, that is the first one.

@@ -61,10 +61,14 @@ func (o *Observed) planJoin(pods []*corev1.Pod) (plan joinPlan) {
 		// The script joins no cluster if initial-cluster has one entry. Without a state, it waits until half of the pods are healthy.
 		plan.bypassesScript = len(start.InitialCluster()) < 2 || !hasState && 2*len(remaining) < int(*o.Set.Spec.Replicas)
 		if !plan.bypassesScript {
-			if hasState && len(settings) > 0 {
+			if !hasState {
+				settings = nil
+			}
+			if start.Settings["start-from-snapshot"].Value == "yes" { // The script would restore it after adding the member.
+				settings = append(settings, setting{"start-from-snapshot", "no"})
+			}
+			if len(settings) > 0 || len(o.outdatedPods()) > 0 {
 				plan.prepare = append(o.pause(), o.configure(purpose, settings...)...)
-			} else if len(o.outdatedPods()) > 0 {
-				plan.prepare = o.pause()
 			}
 			plan.isComplete = true
 			return plan

@@ -1,7 +1,7 @@
 package diagnose
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -24,10 +24,13 @@ type fault struct {
 // Repair is about the pods that will not get a healthy voter by themselves. Its steps add one member, because etcd starts a new member
 // only if initial-cluster equals the member list.
 func (o *Observed) Repair() v1alpha1.Problem {
+	if p := o.forcedCluster(); p != nil && (o.HasMemberList || o.Cluster.IsSplit) {
+		return *p
+	}
 	if !o.HasMemberList || o.Cluster.IsSplit {
 		return v1alpha1.Problem{}
 	}
-	if p := cmp.Or(o.forcedCluster(), o.joining()); p != nil {
+	if p := o.joining(); p != nil {
 		return *p
 	}
 	faults := o.faults()
@@ -48,9 +51,32 @@ func (o *Observed) Repair() v1alpha1.Problem {
 		p.Steps = do("Take a backup now", "Bring the other voters back, or add voters", readAgain[0].Text)
 		return p
 	}
-	p.Risk = conditions.Sentences(o.margin(), "The cluster keeps all its data, so it is safe to delete "+o.dataOf(pods))
+	verdict := "The cluster keeps all its data, so it is safe to delete " + o.dataOf(pods)
+	if doubt := o.doubtAbout(pods); doubt != "" {
+		verdict, p.Steps = doubt, append(p.Steps, do(onlyAfterCopy)...)
+	}
+	p.Risk = conditions.Sentences(o.margin(), verdict)
 	p.Steps = append(p.Steps, o.rejoin(pods, false)...)
 	return p
+}
+
+const onlyAfterCopy = "Copy that volume, and go on only once you have checked that the running members have the right data"
+
+// doubtAbout says why the data of some pods may be more than a copy of the cluster's, or is empty.
+func (o *Observed) doubtAbout(pods []*corev1.Pod) string {
+	status := &o.Object.Status
+	unknown := filter(pods, func(pod *corev1.Pod) bool {
+		isOld := func(pvc *claim) bool { return pvc.CreationTimestamp.Before(&o.Object.CreationTimestamp) }
+		return o.answerOf(pod.Name).ClusterID != status.ClusterID && slices.ContainsFunc(o.pvcsOf(pod.Name), isOld)
+	})
+	switch {
+	case len(o.membersWith("CORRUPT")) > 0:
+		return "The members' data differs, so " + o.dataOf(pods) + " may have the right one."
+	case len(unknown) > 0:
+		return fmt.Sprintf("Quorate has never seen what is on %s, which may be another cluster's data. The running cluster has revision %d.",
+			o.dataOf(unknown), status.Revision)
+	}
+	return ""
 }
 
 // faults leaves a member whose volume was deleted for last, because it still votes.

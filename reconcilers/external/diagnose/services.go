@@ -8,6 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
@@ -88,10 +89,11 @@ func (o *Observed) mayBeReady(pod *corev1.Pod) bool {
 // reinstall returns the step that creates the missing objects of the chart again.
 func (o *Observed) reinstall() steps {
 	release, namespace := o.Set.Annotations["meta.helm.sh/release-name"], o.Set.Annotations["meta.helm.sh/release-namespace"]
-	if release == "" || namespace == "" {
+	// The command runs with its reader's rights, so the annotations must not lead it to another namespace.
+	if len(validation.IsDNS1123Subdomain(release)) > 0 || namespace != o.Set.Namespace {
 		return do("Apply the manifests of this etcd again")
 	}
 	history := shell.Command("helm", "history", "-n", namespace, release, "--max=1") + ` | awk 'NR == 2 {print $1}'`
-	return run("Roll the release back to its own last revision",
+	return run("Roll the release back to its last revision. If helm history calls that one failed, name the one before it instead",
 		shell.Command("helm", "rollback", "-n", namespace, release)+` "$(`+history+`)"`)
 }

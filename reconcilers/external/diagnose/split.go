@@ -69,8 +69,8 @@ func (o *Observed) Split() v1alpha1.Problem {
 	if slices.ContainsFunc(others, func(other side) bool { return other.revision > protected.revision }) {
 		p.Detail += " The other side has had more writes, so it may be the one to keep."
 	}
-	if len(pods) == 0 || !o.HasMemberList && o.survivor() == nil {
-		p.Steps = append(p.Steps, do("Bring back a pod of the protected cluster, and read this status again",
+	if survivor := o.survivor(); len(pods) == 0 || !o.HasMemberList && (survivor == nil || o.isBehind(survivor)) {
+		p.Steps = append(p.Steps, do("Bring back a pod that has the protected cluster's last revision, and read this status again",
 			"If its data is lost for good, restore a backup. To accept the other side instead, delete this ExternalEtcd and create it again")...)
 		return p
 	}

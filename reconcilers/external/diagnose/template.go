@@ -45,8 +45,11 @@ func (o *Observed) pause() steps {
 	if o.isOnDelete() {
 		return nil
 	}
-	return run("Pause rolling updates, so that the healthy pods keep running",
-		o.patchStrategy(object{"type": "OnDelete", "rollingUpdate": nil}))
+	text := "Pause rolling updates, so that the healthy pods keep running"
+	if update := o.Set.Spec.UpdateStrategy.RollingUpdate; update != nil && update.Partition != nil && *update.Partition > 0 {
+		text += fmt.Sprintf(". This drops the partition %d. To keep holding pods back, use it in the step that resumes them", *update.Partition)
+	}
+	return run(text, o.patchStrategy(object{"type": "OnDelete", "rollingUpdate": nil}))
 }
 
 // resume sets the partition, because Kubernetes otherwise recreates a deleted pod from the old template during a rolling update.

@@ -39,6 +39,9 @@ func (o *Observed) Unmatched() v1alpha1.Problem {
 			text = "If member " + labelsOf([]member{m})[0] + ", which does not answer, is gone for good, remove it"
 		}
 		p.Steps = append(p.Steps, o.stepInCluster(text, nil, "member", "remove", string(m.ID))...)
+		if o.Cluster.IsSplit || len(o.Alarms) > 0 || o.answerOf(m.Pod).ClusterID != o.Object.Status.ClusterID || o.answerOf(m.Pod).Diverged {
+			continue
+		}
 		for _, pvc := range o.pvcsOf(m.Pod) {
 			pvcs = append(pvcs, "pvc/"+pvc.Name)
 		}

@@ -192,6 +192,10 @@ func (w world) updates(updated ...int) {
 
 func (w world) container() *corev1.Container { return &w.Set.Spec.Template.Spec.Containers[0] }
 
+func (w world) setVariable(name, value string) {
+	w.container().Env = append(w.container().Env, corev1.EnvVar{Name: name, Value: value})
+}
+
 // wasRepaired pauses the rolling update as the steps do, and marks further fields as changed by them.
 func (w world) wasRepaired(fields ...string) {
 	w.Set.Spec.UpdateStrategy.Type = appsv1.OnDeleteStatefulSetStrategyType
