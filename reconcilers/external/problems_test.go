@@ -67,14 +67,15 @@ func TestServiceThatHasMovedToOtherPodsIsNoProblem(t *testing.T) {
 }
 
 func TestRiskPromisesNoMoreThanTheGateDoes(t *testing.T) {
+	const protected = "Pods. The volumes stay protected."
 	for want, c := range map[string]struct {
 		outcome   external.Outcome
 		overrides []v1alpha1.Override
 	}{
-		"Pods. The volumes stay protected.":                                                    {},
-		"Pods. The volumes stay protected. Neither holds for the objects in status.overrides.": {overrides: []v1alpha1.Override{{}}},
-		"The gate only warns of dangerous requests.":                                           {outcome: external.Outcome{IsWarning: true}},
-		"The gate checks no request.":                                                          {outcome: external.Outcome{Err: external.ErrOff}},
+		protected: {},
+		protected + " Neither holds for the objects in status.overrides.": {overrides: []v1alpha1.Override{{}}},
+		"The gate only warns of dangerous requests.":                      {outcome: external.Outcome{IsWarning: true}},
+		"The gate checks no request.":                                     {outcome: external.Outcome{Err: external.ErrOff}},
 	} {
 		check := &check{object: &v1alpha1.ExternalEtcd{Status: v1alpha1.ExternalEtcdStatus{Overrides: c.overrides}}}
 		if got := check.gateRisk("Pods.", c.outcome); got != want {

@@ -138,8 +138,14 @@ func (o *Observed) unforceTemplate() steps {
 	return run(purpose, o.setVariables(startup.VariableOf(forceFlag)+"-"))
 }
 
+// restartUnforced needs the override for the only voter, because admission takes each replica for a voter.
 func (o *Observed) restartUnforced(pods []*corev1.Pod) (all steps) {
 	for _, pod := range pods {
+		m, _ := o.memberOf(pod.Name)
+		isOnlyVoter := !o.HasMemberList && !o.Cluster.IsSplit || m.Healthy && len(o.Object.Status.Members) == 1
+		if isOnlyVoter && o.keepsData(pod) {
+			all = append(all, o.override("Allow the restart of the only voter, which stops etcd briefly", "pod/"+pod.Name)...)
+		}
 		all = append(all, run("Restart "+pod.Name+" without that setting", o.kubectl("delete", "pod/"+pod.Name))...)
 	}
 	return append(all, readAgain...)
