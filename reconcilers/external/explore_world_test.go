@@ -209,7 +209,7 @@ func (m modelEtcd) checkAt(e *v1alpha1.ExternalEtcd, changed, now time.Time) err
 		return err
 	}
 	c.cluster = c.listMembers()
-	c.report(external.Outcome{}, true)
+	c.report(c.observe(), external.Outcome{}, true)
 	c.ListProblems()
 	return nil
 }

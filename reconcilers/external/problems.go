@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/reconcilers/external/diagnose"
 )
 
-// observe collects what the diagnosis needs. It returns nil without a StatefulSet.
-func (c *check) observe(ctx context.Context) *diagnose.Observed {
+// observe collects what the diagnosis needs from this check. It returns nil without a StatefulSet.
+func (c *check) observe() *diagnose.Observed {
 	if c.set == nil {
 		return nil
 	}
@@ -39,6 +39,14 @@ func (c *check) observe(ctx context.Context) *diagnose.Observed {
 		for id, alarms := range c.view.Alarms {
 			o.Alarms[etcd.FormatID(id)] = alarms
 		}
+	}
+	return o
+}
+
+// withServices adds the Services to what was observed, which may be nil.
+func (c *check) withServices(ctx context.Context, o *diagnose.Observed) *diagnose.Observed {
+	if o == nil {
+		return nil
 	}
 	for _, name := range diagnose.ServiceNames(c.object, c.set) {
 		// Admission depends on the status, so a Service that cannot be read must not hold that up.

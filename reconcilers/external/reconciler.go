@@ -130,7 +130,7 @@ func (c *check) writeStatus(ctx context.Context) error {
 	outcome, isCurrent := c.reconciler.router.outcomeOf(c.object)
 	c.answerNotice()
 	c.cluster = c.listMembers()
-	c.report(c.observe(ctx), outcome, isCurrent)
+	c.report(c.withServices(ctx, c.observe()), outcome, isCurrent)
 	if err := c.WriteStatus(ctx); err != nil {
 		return err
 	}
