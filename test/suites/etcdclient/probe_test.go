@@ -94,3 +94,37 @@ func testProbeWithoutQuorum(t *testing.T, members []*etcdcluster.Member) {
 		t.Errorf("nobody is there: %v after %s", err, time.Since(start))
 	}
 }
+
+// The gate takes a member for down by this answer, which must not depend on the manager's credentials.
+func TestHasLeaderWithoutALogin(t *testing.T) {
+	for _, minor := range []string{"3.5", "3.6", "3.7"} {
+		t.Run(minor, func(t *testing.T) {
+			c, members := formed(t, minor)
+			o := etcd.Options{Endpoints: []string{members[0].ClientURL}}
+			if hasLeader, own, err := etcd.HasLeader(t.Context(), o); !hasLeader || own.MemberID == 0 || err != nil {
+				t.Fatalf("without authentication, got %t, %+v, %v", hasLeader, own, err)
+			}
+			raw, err := c.Client(t.Context(), members[0])
+			must(t, err)
+			t.Cleanup(func() { must(t, raw.Close()) })
+			_, userErr := raw.UserAdd(t.Context(), "root", "secret")
+			_, roleErr := raw.UserGrantRole(t.Context(), "root", "root")
+			_, err = raw.AuthEnable(t.Context())
+			must(t, errors.Join(userErr, roleErr, err))
+			if hasLeader, _, err := etcd.HasLeader(t.Context(), o); !hasLeader || err != nil {
+				t.Fatalf("with authentication, got %t, %v", hasLeader, err)
+			}
+			must(t, errors.Join(members[1].Kill(), members[2].Kill()))
+			must(t, cluster.UntilStable(t.Context(), "the member to report no leader", func(ctx context.Context) error {
+				if hasLeader, _, err := etcd.HasLeader(ctx, o); hasLeader || err != nil {
+					return fmt.Errorf("it says %t, %w", hasLeader, err)
+				}
+				return nil
+			}))
+			must(t, members[0].Kill())
+			if _, _, err := etcd.HasLeader(t.Context(), o); err == nil {
+				t.Error("a member that is down has answered")
+			}
+		})
+	}
+}
