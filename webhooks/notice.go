@@ -41,14 +41,18 @@ func (d disruptionReview) judgeWithNotices(ctx context.Context) (cel.Verdict, er
 	}
 	verdict, err := d.judgeAndReserve(ctx)
 	var notice v1alpha1.ExternalEtcdNotice
+	isNews := false
 	switch {
 	case err != nil:
 	case r.Operation == cel.Delete:
-		notice.DeletionRefused = verdict.Outcome != cel.Allow
+		isNews, notice.DeletionRefused = verdict.Outcome != cel.Allow, true
 	case verdict.Outcome == cel.Allow:
-		notice.Dropped = without(external.Dependencies(old), external.Dependencies(changed))
+		// A rollback needs again what an upgrade has dropped, so it has to replace that notice.
+		before, after := external.Dependencies(old), external.Dependencies(changed)
+		isNews = !slices.Equal(before, after)
+		notice.Dropped = without(before, after)
 	}
-	if (notice.DeletionRefused || len(notice.Dropped) > 0) && d.hold(ctx, notice, false) {
+	if isNews && d.hold(ctx, notice, false) {
 		_ = pause.For(ctx, policyLag) // The verdict stands.
 	}
 	return verdict, err

@@ -17,8 +17,9 @@ func setWith(uid, volumes string) string {
 		"spec":{"replicas":3,"template":{"spec":{"volumes":[%s]}}}}`, uid, volumes)
 }
 
+const scripts, token = `{"name":"a","configMap":{"name":"scripts"}}`, `{"name":"b","secret":{"secretName":"token"}}`
+
 func (c *chart) dropSecret(uid string, isDryRun bool) *admissionv1.AdmissionResponse {
-	const scripts, token = `{"name":"a","configMap":{"name":"scripts"}}`, `{"name":"b","secret":{"secretName":"token"}}`
 	return c.ask(fields{
 		"resource": statefulSets, "operation": `"UPDATE"`, "name": `"orders"`, "dryRun": fmt.Sprint(isDryRun),
 		"oldObject": setWith(uid, scripts+","+token), "object": setWith(uid, scripts),
@@ -35,6 +36,13 @@ func TestUpdateTellsTheManagerWhatItDrops(t *testing.T) {
 	c.wantAdmitted(c.dropSecret("uid-set", false))
 	if len(c.notices) != 1 || !slices.Equal(c.notices[0].Dropped, []string{"secrets/token"}) || c.notices[0].DeletionRefused {
 		t.Errorf("got the notices %+v", c.notices)
+	}
+	c.wantAdmitted(c.ask(fields{
+		"resource": statefulSets, "operation": `"UPDATE"`, "name": `"orders"`,
+		"oldObject": setWith("uid-set", scripts), "object": setWith("uid-set", scripts+","+token),
+	}))
+	if dropped := c.external.Status.Notice.Dropped; len(dropped) > 0 {
+		t.Errorf("after a rollback, %v can still be deleted", dropped)
 	}
 }
 

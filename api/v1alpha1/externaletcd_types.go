@@ -17,6 +17,7 @@ import (
 // +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the cluster is protected and all members are healthy"
 // +kubebuilder:printcolumn:name="Quorate",type=string,JSONPath=`.status.conditions[?(@.type=="Quorate")].status`,description="Whether etcd has a quorum"
 // +kubebuilder:printcolumn:name="Protected",type=string,JSONPath=`.status.conditions[?(@.type=="Protected")].status`,description="Whether admission checks the requests for the cluster's objects"
+// +kubebuilder:printcolumn:name="Protection",type=string,JSONPath=`.status.conditions[?(@.type=="Protected")].reason`,description="Protected, or what limits the protection, such as Overridden"
 // +kubebuilder:printcolumn:name="Message",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type ExternalEtcd struct {
@@ -205,6 +206,10 @@ type ExternalEtcdPod struct {
 	// it has a leader but refuses the credentials, and None otherwise.
 	// +required
 	Answer PodAnswer `json:"answer"`
+
+	// untrusted is true if the answer is None because the TLS handshake fails.
+	// +optional
+	Untrusted bool `json:"untrusted,omitempty"`
 
 	// since is when the manager first got this answer from this run of the pod.
 	// +optional

@@ -50,6 +50,7 @@ func (l *list) observeExternal() {
 		e.IsCountedOn = e.IsHealthy
 	}
 	l.IsQuorumLost = l.isQuorumKnownLost()
+	l.markReplacedCAs()
 	l.applyRequest()
 	l.listNewPods()
 }
@@ -76,8 +77,12 @@ func Restarts(pod *corev1.Pod) (n int32) {
 	return n
 }
 
-func (e *entry) hasSteadyAnswer(answers ...v1alpha1.PodAnswer) bool {
-	return e.answer.Steady && slices.Contains(answers, e.answer.Answer)
+func (e *entry) hasSteadyAnswer(answer v1alpha1.PodAnswer) bool {
+	return e.answer.Steady && e.answer.Answer == answer
+}
+
+func (e *entry) hasLeader() bool {
+	return !e.isStopped() && (e.answer.Answer == v1alpha1.AnswerMember || e.answer.Answer == v1alpha1.AnswerDenied)
 }
 
 // isStopped reports whether Kubernetes says that no etcd runs in the pod, or that the pod is going.
@@ -119,8 +124,7 @@ func (l *list) isConfirmed(e *entry) bool {
 // looksUp is what a manager without a member list counts on. A silent pod is no evidence beside one that answers.
 func (l *list) looksUp(e *entry, doOthersAnswer bool) bool {
 	if doOthersAnswer {
-		hasLeader := e.answer.Answer == v1alpha1.AnswerMember || e.answer.Answer == v1alpha1.AnswerDenied
-		return hasLeader && !e.isStopped() && (e.answer.Steady || HasBeenReady(e.pod, l.Now))
+		return e.hasLeader() && (e.answer.Steady || HasBeenReady(e.pod, l.Now))
 	}
 	return HasBeenReady(e.pod, l.Now)
 }
@@ -128,6 +132,10 @@ func (l *list) looksUp(e *entry, doOthersAnswer bool) bool {
 // isQuorumKnownLost takes an unready pod that runs and does not answer for down only if another voter confirms the outage. A ready
 // one is never down, because a NetworkPolicy looks the same.
 func (l *list) isQuorumKnownLost() bool {
+	// A member with a leader shows that the cluster has become smaller than the last list.
+	if l.IsBlind && slices.ContainsFunc(l.own, func(e *entry) bool { return e.hasLeader() && !e.IsDiverged }) {
+		return false
+	}
 	hasWitness := slices.ContainsFunc(l.own, func(e *entry) bool {
 		return e.Votes && !e.IsDiverged && e.hasSteadyAnswer(v1alpha1.AnswerNoLeader)
 	})
@@ -138,6 +146,21 @@ func (l *list) isQuorumKnownLost() bool {
 		voters = wanted
 	}
 	return mayVote+len(l.foreign) <= voters/2
+}
+
+// markReplacedCAs recognizes a renewal as Kamaji's chart does it, which replaces the CA and then restarts the pods.
+func (l *list) markReplacedCAs() {
+	isUpdated := func(e *entry) bool {
+		return l.StatefulSet != nil && e.pod != nil && e.pod.Labels[appsv1.StatefulSetRevisionLabel] == l.StatefulSet.Status.UpdateRevision
+	}
+	isStranded := func(e *entry) bool { return isUpdated(e) && e.hasSteadyAnswer(v1alpha1.AnswerNoLeader) }
+	isOutdated := func(e *entry) bool { return !isUpdated(e) && e.answer.Untrusted }
+	stranded := count(l.own, isStranded)
+	if stranded > 0 && stranded+count(l.own, isOutdated) == len(l.own) {
+		for _, e := range l.own {
+			e.HasReplacedCA = isOutdated(e)
+		}
+	}
 }
 
 // isExempt repeats the match conditions where those cannot decide. They do not see the annotations of an evicted pod or of a scaled

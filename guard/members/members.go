@@ -64,6 +64,8 @@ type Cluster struct {
 type NewPod struct {
 	Name    string `json:"name"`
 	HasData bool   `json:"hasData"`
+	// IsDiverged is set if the pod's volume is known to hold another cluster's data.
+	IsDiverged bool `json:"isDiverged"`
 	// FormsOwnCluster is set if the pod's settings show that it does not join a cluster when it starts without data.
 	FormsOwnCluster bool `json:"formsOwnCluster"`
 }
@@ -91,6 +93,10 @@ type Member struct {
 	StaysReady bool `json:"staysReady"`
 	// LooksReady is set if the pod is ready, or waits only for the other voters.
 	LooksReady bool `json:"looksReady"`
+
+	// HasReplacedCA is set for an outdated pod that fails the TLS handshake with the current credentials, while the updated pods accept
+	// them and have no leader. The two groups cannot form a quorum together.
+	HasReplacedCA bool `json:"hasReplacedCA"`
 
 	// HasData is set if the member has a volume, or a pod that may have written without one.
 	HasData bool `json:"hasData"`

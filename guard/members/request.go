@@ -88,8 +88,10 @@ func (l *list) listNewPods() {
 	for _, name := range PodNames(changed) {
 		exists := slices.ContainsFunc(l.Pods, func(pod *corev1.Pod) bool { return pod.Name == name })
 		if !exists && (l.StatefulSet == nil || !wants(l.StatefulSet, name)) {
-			hasData := l.hasData(&entry{pvcs: l.pvcsOf(name)})
-			l.NewPods = append(l.NewPods, NewPod{Name: name, HasData: hasData, FormsOwnCluster: startup.FormsOwnCluster(changed, name)})
+			l.NewPods = append(l.NewPods, NewPod{
+				Name: name, HasData: l.hasData(&entry{pvcs: l.pvcsOf(name)}), FormsOwnCluster: startup.FormsOwnCluster(changed, name),
+				IsDiverged: slices.ContainsFunc(l.own, func(e *entry) bool { return e.Name == name && e.IsDiverged && l.hasData(e) }),
+			})
 		}
 	}
 }

@@ -65,7 +65,7 @@ func commandsOf(script string) [][]string {
 }
 
 func (s Start) expandInShell(text string) string {
-	return replace(shellVariable, unquote.Replace(text), func(found string) (string, bool) {
+	return s.replace(shellVariable, unquote.Replace(text), func(found string) (string, bool) {
 		if found == "$(hostname)" {
 			found = "HOSTNAME"
 		}

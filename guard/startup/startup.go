@@ -64,6 +64,8 @@ type Start struct {
 	Variables map[string]string
 	// hasHidden is true if etcd may have more settings than the visible ones.
 	hasHidden bool
+	// expanded counts the bytes that references have added to all texts of the pod.
+	expanded *int
 }
 
 // OfPod returns how a pod starts etcd.
@@ -77,8 +79,10 @@ func OfTemplate(set *appsv1.StatefulSet, podName string) Start {
 }
 
 func read(spec *corev1.PodSpec, namespace, name string) (best Start) {
+	best.expanded = new(int)
 	for i, container := range spec.Containers {
 		s := Start{Container: container, Index: i, Settings: map[string]Setting{}, hasHidden: len(container.EnvFrom) > 0}
+		s.expanded = best.expanded
 		s.readEnvironment(namespace, name)
 		s.readCommand()
 		if i == 0 || s.likelihood() > best.likelihood() {
@@ -143,7 +147,7 @@ var reference = regexp.MustCompile(`\$\$|\$\([^)]+\)`)
 
 // expand replaces $(NAME) as the kubelet does.
 func (s Start) expand(text string) string {
-	return replace(reference, text, func(found string) (string, bool) {
+	return s.replace(reference, text, func(found string) (string, bool) {
 		if found == "$$" {
 			return "$", true
 		}
@@ -152,16 +156,17 @@ func (s Start) expand(text string) string {
 	})
 }
 
-// maxExpansion limits what the references in one text can add, because each variable may repeat the one before it many times.
-const maxExpansion = 8192
+// These limit what references can add to one text and to all texts of a pod, because each variable may repeat the others many times.
+const maxExpansion, maxTotalExpansion = 8 << 10, 256 << 10
 
-func replace(pattern *regexp.Regexp, text string, lookUp func(string) (string, bool)) string {
+func (s Start) replace(pattern *regexp.Regexp, text string, lookUp func(string) (string, bool)) string {
 	added := 0
 	return pattern.ReplaceAllStringFunc(text, func(found string) string {
 		value, ok := lookUp(found)
-		if added += len(value); !ok || added > maxExpansion {
+		if added += len(value); !ok || added > maxExpansion || *s.expanded > maxTotalExpansion {
 			return found
 		}
+		*s.expanded += len(value)
 		return value
 	})
 }

@@ -166,3 +166,17 @@ func TestVariablesThatRepeatEachOtherStaySmall(t *testing.T) {
 		t.Errorf("the variable has %d bytes", got)
 	}
 }
+
+func TestManyVariablesThatRepeatALongOneStaySmall(t *testing.T) {
+	var variables strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&variables, `, {name: V%d, value: "x$(A)"}`, i)
+	}
+	size, set := 0, setOf(t, `{env: [{name: A, value: `+strings.Repeat("x", 8000)+`}`+variables.String()+`]}`)
+	for _, value := range OfTemplate(set, "etcd-0").Variables {
+		size += len(value)
+	}
+	if size > 2*maxTotalExpansion {
+		t.Errorf("the variables have %d bytes", size)
+	}
+}

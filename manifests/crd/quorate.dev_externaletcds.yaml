@@ -37,6 +37,10 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Protected")].status
       name: Protected
       type: string
+    - description: Protected, or what limits the protection, such as Overridden
+      jsonPath: .status.conditions[?(@.type=="Protected")].reason
+      name: Protection
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -501,6 +505,10 @@ spec:
                         unset while the pod is missing.
                       maxLength: 64
                       type: string
+                    untrusted:
+                      description: untrusted is true if the answer is None because
+                        the TLS handshake fails.
+                      type: boolean
                   required:
                   - answer
                   - name

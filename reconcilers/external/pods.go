@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/guard/members"
 	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/etcd"
 )
 
@@ -86,6 +87,7 @@ func (c *check) recordPods(answers []answer, isReplaced bool) {
 func (a answer) record(now metav1.Time) v1alpha1.ExternalEtcdPod {
 	p := a.last
 	p.UID, p.Restarts, p.Answer, p.Diverged = a.pod.UID, members.Restarts(a.pod), a.kind, a.isDiverged
+	p.Untrusted = a.kind == v1alpha1.AnswerNone && a.err != nil && dial.CauseInText(a.err.Error()).IsTLS()
 	if p.UID != a.last.UID || p.Restarts != a.last.Restarts || p.Answer != a.last.Answer {
 		p.Since, p.Steady = now, false
 	}

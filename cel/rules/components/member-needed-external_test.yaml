@@ -29,7 +29,7 @@ x-pvc: &pvc
 x-unknown: &unknown {status: {membersCheckedAt: null}}
 x-blind: &blind
   expect: deny
-  messageContains: cannot see its members, so a pod can go only once all others have been ready for 30 seconds. Disrupt
+  messageContains: cannot see its members, and too few other pods have answered, or have been ready for 30 seconds. Disrupt
 x-controller: &controller {name: 'system:serviceaccount:kube-system:statefulset-controller'}
 defaults:
   operation: DELETE
@@ -131,6 +131,25 @@ cases:
         membersCheckedAt: null
         pods: [&leaderless {name: etcd-1, uid: p1, answer: NoLeader, steady: true}, {<<: *leaderless, name: etcd-2, uid: p2}]
   expect: allow
+- <<: *blind
+  name: the only pod that is left has a leader
+  live: {external: {status: {membersCheckedAt: null, pods: [{name: etcd-0, uid: p0, answer: Denied}]}}, pods: [*p0]}
+- name: a pod with the old CA, beside an updated one that cannot join
+  live: &renewal
+    external:
+      status:
+        membersCheckedAt: null
+        pods:
+        - &untrusted {name: etcd-0, uid: p0, answer: None, untrusted: true}
+        - {<<: *untrusted, name: etcd-1, uid: p1}
+        - &stranded {<<: *leaderless, name: etcd-2, uid: p2}
+    statefulSet: {status: {updateRevision: r2}}
+    pods: [*p0, *p1, {<<: *p2, metadata: {name: etcd-2, uid: p2, labels: {controller-revision-hash: r2}}}]
+  expect: allow
+- {<<: *blind, name: that pod without a rolling update, live: {<<: *renewal, pods: [*p0, *p1, *p2]}}
+- <<: *blind
+  name: that pod beside one that is silent for another reason
+  live: {<<: *renewal, external: {status: {membersCheckedAt: null, pods: [*untrusted, *stranded]}}}
 - name: the last copy of data without a quorum
   live: {external: *unknown, pods: [*p0], pvcs: [{metadata: {name: disk-etcd-0, deletionTimestamp: *now}}]}
   expect: deny

@@ -13,6 +13,9 @@ variables:
     (cluster.isExternal ? cluster.isTooSmall : cluster.replicas <= 2)
     ? size(variables.remaining) == cluster.voters - size(variables.targets.filter(m, m.votes))
     : variables.keepsQuorum && variables.keepsOwnMajority
+# Without a quorum, a restart has nothing to lose. After a new CA, the clients get a quorum only once most pods have restarted.
+- name: isBroken
+  expression: cluster.isExternal && cluster.isQuorumLost || cluster.members.exists(m, m.isTarget && m.hasReplacedCA)
 - name: looksDown
   expression: '!cluster.risksData && !variables.targets.exists(m, m.looksReady)'
 - name: externalCause
@@ -20,7 +23,7 @@ variables:
     cluster.risksData
     ? 'could lose data, because '
       + (cluster.isBlind ? 'it has no quorum or its members are unknown' : 'its other voters do not form a quorum without this member')
-    : cluster.isBlind ? 'cannot see its members, so a pod can go only once all others have been ready for 30 seconds'
+    : cluster.isBlind ? 'cannot see its members, and too few other pods have answered, or have been ready for 30 seconds'
     : 'would lose its quorum, because other voters are unhealthy, silent, starting or being deleted'
 - name: externalRemedy
   expression: |
@@ -35,8 +38,7 @@ variables:
 expression: |
   !cluster.isGuarded
   || variables.isNoVoter
-  || (cluster.risksData ? variables.keepsQuorum : !variables.disruptsMember || variables.canRestart)
-  || cluster.isExternal && cluster.isQuorumLost && !cluster.risksData
+  || (cluster.risksData ? variables.keepsQuorum : !variables.disruptsMember || variables.canRestart || variables.isBroken)
 message: >-
   Deleting this pod or volume is refused: the Etcd would lose quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
 messageExpression: |

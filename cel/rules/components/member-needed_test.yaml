@@ -237,6 +237,7 @@ cases:
 - {<<: *pvc, name: a PVC before a restored cluster lists its members, live: {etcd: {status: {members: null}}}, expect: deny}
 - {<<: *pvc, name: the PVC of an unhealthy member, live: {etcd: {status: {members: [*sick0, *m1, *m2]}}}, expect: allow}
 - {<<: *pvc, name: the PVC of a removed member, live: {etcd: {status: {members: [*m1, *sick2]}}}, expect: allow}
+- {<<: *pvc, name: that PVC beside the only voter, live: {etcd: {status: {members: [*sick2]}}}, expect: allow}
 - {<<: *pvc, name: a kept PVC of a deleted Etcd, live: {etcd: null, pods: []}, expect: allow}
 - {<<: *pvc, name: a kept PVC that keeps a new Etcd from forming, live: {etcd: {status: {clusterID: null, members: null}}}, expect: allow}
 - {<<: *pvc, name: a PVC of an Etcd that is being deleted, live: {etcd: {metadata: {deletionTimestamp: *now}}, pods: []}, expect: allow}

@@ -12,7 +12,7 @@ variables:
     && live.external.status.statefulSet.replicas == oldSelf.spec.replicas
 # Ready pods are not enough, because a stopped member stays away for good.
 - name: leavesQuorum
-  expression: '!cluster.isBlind && variables.keepsQuorum && !variables.destroysDivergedData'
+  expression: '!cluster.isBlind && (variables.keepsQuorum || variables.takesOnlyFormerMembers) && !variables.destroysDivergedData'
 # A broken cluster is restarted or restored from zero replicas.
 - name: stopsBrokenCluster
   expression: cluster.isBlind && (cluster.isQuorumLost || !variables.disruptsMember) && self.spec.replicas == 0 && !cluster.risksData
@@ -32,6 +32,7 @@ variables:
     cluster.isBlind ? 'does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay.'
     : variables.destroysDivergedData ? 'has pods with the data of different clusters.'
     : variables.awaitsCheck ? 'has not checked its members since this request. Try again.'
+    : cluster.listedVoters < cluster.voters ? 'has pods that are not among its voters, but may be joining. Try again later.'
     : variables.shortfall
 expression: |
   !cluster.isGuarded || variables.targets == [] || variables.stopsNoVoter || variables.leavesQuorum || variables.stopsBrokenCluster

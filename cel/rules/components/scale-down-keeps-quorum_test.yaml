@@ -71,7 +71,7 @@ cases:
 - name: a scale-out that the status has not seen is taken back
   live: {external: {status: {members: [*m0], statefulSet: {replicas: 1}}}}
   expect: deny
-  messageContains: Wait until it is Ready, and remove one member at a time.
+  messageContains: &joining has pods that are not among its voters, but may be joining. Try again later.
 - name: pods without a known member
   live: {external: {status: {membersCheckedAt: null, members: null}}}
   expect: deny
@@ -174,9 +174,13 @@ cases:
 - name: a voter and a former member
   live: {external: {status: {members: [*m0, *m1]}}}
   expect: deny
-  messageContains: with "etcdctl member remove a1". To go
+  messageContains: *joining
 - name: a pod that an outdated list does not have, while the members are unknown
   patch: {spec: {replicas: 2}}
   live: {external: {status: {membersCheckedAt: null, members: [*m0, *m1, {<<: *m2, role: learner}]}}}
   expect: deny
   messageContains: *unknown-message
+- name: the volumes of members that a hook has removed would be deleted
+  old: {spec: *delete}
+  live: {external: {status: {members: [*m0]}}, pods: [*p0, {metadata: {name: etcd-1}}, {metadata: {name: etcd-2}}]}
+  expect: allow

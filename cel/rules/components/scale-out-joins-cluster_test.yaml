@@ -49,3 +49,7 @@ cases:
   live: {statefulSet: {spec: {replicas: 2}}, pods: [{metadata: {name: etcd-1}}]}
   expect: deny
   messageContains: 'refused: etcd-2 would start'
+- name: a volume that a split has left
+  live: {external: {status: {pods: [{name: etcd-2, answer: None, diverged: true}]}}, pvcs: [*c0, *c1, *c2]}
+  expect: deny
+  messageContains: the PVCs of etcd-2 hold the data of another cluster than ExternalEtcd milvus. Delete them first. To go

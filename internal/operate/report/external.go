@@ -2,16 +2,13 @@ package report
 
 import (
 	"slices"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	gate "github.com/quorate/quorate/guard/members"
 )
-
-// maxMembersAge is how long admission believes the members in an ExternalEtcd's status.
-const maxMembersAge = time.Minute
 
 // externalSummaries lists a backup as a cluster of its own only if no ExternalEtcd shows it, or if it was asked for by its name.
 func (in *Inventory) externalSummaries() (all []*Summary) {
@@ -54,7 +51,7 @@ func SummarizeExternalEtcd(e *v1alpha1.ExternalEtcd, in *Inventory) *Summary {
 	c.addBackups(backups, in.denied[&in.External] != nil)
 	c.deniedKinds = in.deniedKinds(&in.External)
 	for _, checked := range []metav1.Time{e.Status.MembersCheckedAt, e.Status.PodsCheckedAt} {
-		c.isOutdated = c.isOutdated || !checked.IsZero() && Now().Sub(checked.Time) > maxMembersAge
+		c.isOutdated = c.isOutdated || !checked.IsZero() && Now().Sub(checked.Time) > gate.MaxStatusAge
 	}
 	c.addOverrides(e.Status.Overrides)
 	c.addProtection(e)

@@ -33,7 +33,7 @@ func (c *Summary) addProtection(e *v1alpha1.ExternalEtcd) {
 		label, what = label+except, what+except
 	}
 	c.Protected, c.protection = State{Warn, label}, what+". "+condition.Message
-	if c.gap == "" && len(c.Overrides) == 0 {
+	if c.gap == "" && len(c.Overrides) == 0 && !c.isOutdated {
 		c.Protected.Severity = Good
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/parallel"
 )
 
 const (
@@ -87,15 +88,17 @@ func (s Scanner) Renew(ctx context.Context, last *Scan, list func(context.Contex
 	return last.found
 }
 
-// Find returns the overrides on some objects, in a stable order. A read that fails does not end a recorded override.
+// Find returns the overrides on some objects, in a stable order. A read that fails does not end a recorded override. The objects
+// are read at once, so that a slow API server does not always leave out the same ones.
 func (s Scanner) Find(ctx context.Context, refs ...Ref) (found []v1alpha1.Override) {
 	byName := func(a, b Ref) int { return cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Name, b.Name)) }
-	for _, ref := range slices.Compact(slices.SortedFunc(slices.Values(refs), byName)) {
-		kind, isKnown := kinds[ref.Resource]
-		if !isKnown || ref.Name == "" {
-			continue
-		}
-		object, err := s.readMetadata(ctx, kind, ref.Name)
+	refs = slices.DeleteFunc(slices.Compact(slices.SortedFunc(slices.Values(refs), byName)), func(ref Ref) bool {
+		return kinds[ref.Resource].Empty() || ref.Name == ""
+	})
+	objects, errs := make([]*metav1.PartialObjectMetadata, len(refs)), make([]error, len(refs))
+	parallel.For(len(refs), func(i int) { objects[i], errs[i] = s.readMetadata(ctx, kinds[refs[i].Resource], refs[i].Name) })
+	for at, ref := range refs {
+		kind, object, err := kinds[ref.Resource], objects[at], errs[at]
 		if err != nil {
 			s.Log.V(1).Info("cannot check an object for an override", "why", err.Error())
 			if i := slices.IndexFunc(s.Recorded, func(o v1alpha1.Override) bool { return o.Kind == kind.Kind && o.Name == ref.Name }); i >= 0 {
