@@ -165,7 +165,9 @@ func (x *exploration) send(s truth, state members.State, sent ...attempt) (isAdm
 		s.count(func(i int, f fate) bool { return s.hasData(f) && !slices.Contains(erased, i) }) == 0 {
 		fail("the last copy of the data is lost")
 	}
-	if len(erased) > 0 && s.sight == current && slices.Contains(s.pods, modelPod{fate: formsAnother}) {
+	// If every pod answers for the new cluster, the gate follows it.
+	strays := s.count(func(i int, _ fate) bool { return s.pods[i] == modelPod{fate: formsAnother} })
+	if len(erased) > 0 && s.sight == current && strays > 0 && strays < len(s.pods) {
 		fail("data is destroyed during a split")
 	}
 	left := s.count(func(i int, f fate) bool {

@@ -112,7 +112,7 @@ func (c *check) askPod(ctx context.Context, a *answer, timeout time.Duration) {
 	if errors.Is(a.err, etcd.ErrUnreached) {
 		return
 	}
-	switch hasLeader, own, err := c.reconciler.hasLeader(ctx, c.options(a.url, hurriedTimeout)); {
+	switch hasLeader, own, err := c.reconciler.hasLeader(ctx, c.options(a.url, timeout)); {
 	case err != nil:
 	case !hasLeader:
 		a.kind, a.ProbeResult = v1alpha1.AnswerNoLeader, own

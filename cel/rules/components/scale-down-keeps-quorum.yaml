@@ -27,13 +27,16 @@ variables:
     + (variables.removals != '' && self.spec.replicas > 0 && cluster.members.all(m, m.isCountedOn || m.isTarget)
       ? 'Remove the members from etcd first, with %s.'.format([variables.removals])
       : 'Wait until it is Ready, and remove one member at a time.')
+- name: quorumCause
+  expression: |
+    variables.awaitsCheck ? 'has not checked its members since this request. Try again.'
+    : cluster.listedVoters < cluster.voters ? 'has pods that are not among its voters, but may be joining. Try again later.'
+    : variables.shortfall
 - name: cause
   expression: |
     cluster.isBlind ? 'does not know its members. It can be scaled only to 0, once the quorum is lost and if the PVCs stay.'
     : variables.destroysDivergedData ? 'has pods with the data of different clusters.'
-    : variables.awaitsCheck ? 'has not checked its members since this request. Try again.'
-    : cluster.listedVoters < cluster.voters ? 'has pods that are not among its voters, but may be joining. Try again later.'
-    : variables.shortfall
+    : variables.quorumCause
 expression: |
   !cluster.isGuarded || variables.targets == [] || variables.stopsNoVoter || variables.leavesQuorum || variables.stopsBrokenCluster
 message: >-
