@@ -28,7 +28,8 @@
   suites: [test/suites/realnodes]
   slices: [TestRandomCommands, TestRandomSimultaneousDisruptions]
 
-- paths: [cel/rules/components/, internal/admission/external/, internal/reservation/, reconcilers/external/, webhooks/external.go]
+- paths: [cel/rules/components/, internal/admission/external/, internal/reservation/, reconcilers/external/, webhooks/external.go,
+    guard/members/, guard/startup/]
   slices: [realnodes/TestChart]
 
 # What an upgrade or an installation depends on, including the agent's configuration.

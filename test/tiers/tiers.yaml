@@ -33,8 +33,11 @@ packages:
     alone:
       TestBackUpAControlPlane: 12
       TestBesideAPolicyEngine: 10
+      TestChartKeepsItsData: 5
+      TestChartMembersThatTheManagerCannotSee: 4
+      TestChartRepairs: 5
       TestChartRollingUpdate: 5
-      TestChartSweep: 8
+      TestChartSweep: 10
       TestChartsUnderRandomDisruptions: 12
       TestChartsWithHelm: 6
       TestChartWithoutQuorumOrWebhook: 6

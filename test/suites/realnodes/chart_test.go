@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -28,8 +29,8 @@ import (
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 
-// manners are the values files of testdata/chart.
-var manners = []string{"hooked", "certified", "minimal"}
+// manners are the values files of testdata/chart, except plain, which is certified without the certificates.
+var manners = []string{"hooked", "certified", "minimal", "pruning"}
 
 var chartImage = sync.OnceValue(func() error {
 	ctx, cancel := context.WithTimeout(context.Background(), buildTimeout)
@@ -38,9 +39,16 @@ var chartImage = sync.OnceValue(func() error {
 	if err != nil {
 		return err
 	}
-	return shared.LoadImage(ctx, realnode.Image{Name: "example.com/etcd-with-shell:1", Files: []string{
-		filepath.Join(folder, "etcd") + "=/bin/etcd", shared.Etcdctl() + "=/bin/etcdctl", "/bin/busybox=/bin/sh",
-	}})
+	etcd := filepath.Join(folder, "etcd")
+	return errors.Join(
+		shared.LoadImage(ctx, realnode.Image{Name: "example.com/etcd-with-shell:1", Files: []string{
+			etcd + "=/bin/etcd", shared.Etcdctl() + "=/bin/etcdctl", "/bin/busybox=/bin/sh",
+		}}),
+		shared.LoadImage(ctx, realnode.Image{Name: "example.com/etcd:1", Files: []string{
+			etcd + "=/usr/local/bin/etcd", shared.Etcdctl() + "=/usr/local/bin/etcdctl",
+			filepath.Join(folder, "etcdutl") + "=/usr/local/bin/etcdutl",
+		}}),
+	)
 })
 
 // chart is a release called main of testdata/chart.
@@ -55,8 +63,8 @@ type chart struct {
 // would wait longer and longer between its attempts.
 func (c *chart) Load(context.Context) (realnode.Etcd, error) { return c.Etcd, nil }
 
-// installChart returns once the chart's three members serve.
-func installChart(t *testing.T, namespace, manner string) *chart {
+// installChart returns once the chart's members serve.
+func installChart(t *testing.T, namespace, manner string, settings ...string) *chart {
 	t.Helper()
 	installed(t)
 	must(t, chartImage())
@@ -65,7 +73,9 @@ func installChart(t *testing.T, namespace, manner string) *chart {
 	t.Cleanup(func() { kubectlLater(t, "-n", namespace, "delete", "externaletcds", "--all") })
 	t.Cleanup(func() {
 		if t.Failed() {
-			for _, line := range []string{"get pods,pvc -o wide", "logs --prefix --tail=8 -l app.kubernetes.io/name=etcd"} {
+			for _, line := range []string{
+				"get pods,pvc -o wide", "get externaletcds -o jsonpath={..status}", "logs --prefix --tail=8 -l app.kubernetes.io/name=etcd",
+			} {
 				result, _ := shared.Kubectl(context.Background(), "", append(strings.Fields(line), "-n", namespace)...)
 				t.Log(result.Stdout, result.Stderr)
 			}
@@ -74,30 +84,70 @@ func installChart(t *testing.T, namespace, manner string) *chart {
 	c := &chart{t: t, manner: manner, values: []string{"--values", filepath.Join(chartFolder(), manner+".yaml")}}
 	c.Etcd = realnode.Etcd{Cluster: shared, Namespace: namespace, Name: "main", WritesEvery: 100 * time.Millisecond, Reload: c}
 	if manner == "certified" {
-		c.issueCertificate()
+		c.issueCertificates()
 	}
-	c.helm("install")
+	c.helm("install", settings...)
+	replicas := int(*c.statefulSet().Spec.Replicas)
 	must(t, cluster.UntilStable(within(t, limit), "the chart's members", func(ctx context.Context) error {
-		return c.checkMembers(ctx, 3)
+		return c.checkMembers(ctx, replicas)
 	}))
-	if manner == "hooked" {
+	admitted(t, c.Etcd, "rollout status statefulset/main --timeout=2m")
+	switch manner {
+	case "hooked", "pruning":
 		c.Password = enableByHand(t, c.Etcd)
+	case "certified":
+		enableByHand(t, c.Etcd) // Only the client certificate is root's. The pods' own may not change the members.
 	}
 	return c
+}
+
+func (c *chart) statefulSet() *appsv1.StatefulSet {
+	set := &appsv1.StatefulSet{}
+	must(c.t, shared.Client.Get(c.t.Context(), client.ObjectKey{Namespace: c.Namespace, Name: c.Name}, set))
+	return set
+}
+
+// hasScripts reports whether a new pod adds its member to the cluster by itself.
+func (c *chart) hasScripts() bool { return c.manner != "plain" && c.manner != "certified" }
+
+// withClient calls etcd through the Service until the call succeeds.
+func (c *chart) withClient(what string, call func(context.Context, *clientv3.Client) error) {
+	c.t.Helper()
+	must(c.t, cluster.UntilStable(within(c.t, time.Minute), what, func(ctx context.Context) error {
+		etcd, err := c.Connect(ctx)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		return errors.Join(call(ctx, etcd), etcd.Close())
+	}))
+}
+
+func (c *chart) addMember(ordinal int) {
+	c.t.Helper()
+	c.withClient("a new member", func(ctx context.Context, etcd *clientv3.Client) error {
+		_, err := etcd.MemberAdd(ctx, []string{fmt.Sprintf("http://main-%d.main-headless.%s.svc.cluster.local:2380", ordinal, c.Namespace)})
+		return err
+	})
 }
 
 func chartFolder() string {
 	return filepath.Join(shared.Root(), "test", "suites", "realnodes", "testdata", "chart")
 }
 
-func (c *chart) issueCertificate() {
+func (c *chart) issueCertificates() {
 	authority, err := realnode.NewAuthority("chart")
 	must(c.t, err)
-	pair, err := authority.Issue(realnode.Subject{
-		Name: "root", DNS: []string{"main." + c.Namespace + ".svc", "*.main-headless." + c.Namespace + ".svc.cluster.local"},
+	pair, err := authority.Issue(realnode.Subject{Name: "root"})
+	must(c.t, err)
+	server, err := authority.Issue(realnode.Subject{
+		Name: "etcd", DNS: []string{"main." + c.Namespace + ".svc", "*.main-headless." + c.Namespace + ".svc.cluster.local"},
 	})
 	must(c.t, err)
-	for key, content := range map[string][]byte{"ca": authority.PEM, "crt": pair.Certificate, "key": pair.Key} {
+	for key, content := range map[string][]byte{
+		"ca": authority.PEM, "serverCrt": server.Certificate, "serverKey": server.Key, "clientCrt": pair.Certificate, "clientKey": pair.Key,
+	} {
 		file := filepath.Join(c.t.TempDir(), key)
 		must(c.t, os.WriteFile(file, content, 0o600))
 		c.values = append(c.values, "--set-file", "tls."+key+"="+file)
@@ -157,8 +207,11 @@ func (c *chart) protect() *chart {
 	c.t.Helper()
 	text, err := externalPage(c.t).Example("start-the-protection", "yaml")
 	must(c.t, err)
-	if c.manner != "minimal" {
+	switch c.manner {
+	case "hooked", "pruning":
 		text += "  credentialsRef: {name: main-credentials}"
+	case "certified":
+		text += "  credentialsRef: {name: main-client-certs}\n  caRef: {name: main-certs}"
 	}
 	kubectlInput(c.t, strings.ReplaceAll(text, "milvus-etcd", c.Name), "-n", c.Namespace, "apply", "-f", "-")
 	c.settle()
@@ -175,27 +228,30 @@ func (c *chart) settle() {
 	must(c.t, c.awaitCalm(within(c.t, limit)))
 }
 
-// awaitCalm waits until the ExternalEtcd is Ready, and its status is about the pods that stay.
 func (c *chart) awaitCalm(ctx context.Context) error {
-	return cluster.UntilStable(ctx, "a Ready ExternalEtcd in "+c.Namespace, func(ctx context.Context) error {
-		set, list := &appsv1.StatefulSet{}, &corev1.PodList{}
-		e, err := c.external(ctx)
-		if err = errors.Join(err, shared.Client.Get(ctx, client.ObjectKeyFromObject(e), set),
-			shared.Client.List(ctx, list, client.InNamespace(c.Namespace), client.HasLabels{appsv1.PodIndexLabel})); err != nil {
-			return err
-		}
-		isCalm := meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionReady) && e.Status.ObservedGeneration == e.Generation &&
-			set.Status.ObservedGeneration == set.Generation && len(list.Items) == int(*set.Spec.Replicas) && len(e.Status.Members) == len(list.Items)
-		for _, pod := range list.Items {
-			isCalm = isCalm && podReady(&pod) && pod.DeletionTimestamp == nil &&
-				pod.Labels[appsv1.StatefulSetRevisionLabel] == set.Status.UpdateRevision &&
-				slices.ContainsFunc(e.Status.Members, func(m v1alpha1.ExternalEtcdMember) bool { return m.PodUID == pod.UID })
-		}
-		if !isCalm {
-			return fmt.Errorf("%w: %+v; %+v", errNotYet, e.Status.Problems, e.Status.Members)
-		}
-		return nil
-	})
+	return cluster.UntilStable(ctx, "a Ready ExternalEtcd in "+c.Namespace, c.checkCalm)
+}
+
+// checkCalm fails unless the ExternalEtcd is Ready, and its status is about the pods that stay.
+func (c *chart) checkCalm(ctx context.Context) error {
+	set, list := &appsv1.StatefulSet{}, &corev1.PodList{}
+	e, err := c.external(ctx)
+	if err = errors.Join(err, shared.Client.Get(ctx, client.ObjectKeyFromObject(e), set),
+		shared.Client.List(ctx, list, client.InNamespace(c.Namespace), client.HasLabels{appsv1.PodIndexLabel})); err != nil {
+		return err
+	}
+	isCalm := meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionReady) && e.Status.ObservedGeneration == e.Generation &&
+		set.Status.ObservedGeneration == set.Generation && len(list.Items) == int(*set.Spec.Replicas) &&
+		len(e.Status.Members) == len(list.Items)
+	for _, pod := range list.Items {
+		isCalm = isCalm && podReady(&pod) && pod.DeletionTimestamp == nil &&
+			pod.Labels[appsv1.StatefulSetRevisionLabel] == set.Status.UpdateRevision &&
+			slices.ContainsFunc(e.Status.Members, func(m v1alpha1.ExternalEtcdMember) bool { return m.PodUID == pod.UID })
+	}
+	if !isCalm {
+		return fmt.Errorf("%w: %+v; %+v", errNotYet, e.Status.Problems, e.Status.Members)
+	}
+	return nil
 }
 
 // follow runs the commands of a section of the manual.
@@ -231,7 +287,8 @@ func TestChartIsProtectedWithOneManifest(t *testing.T) {
 	c.protect()
 	for line, rule := range map[string]string{
 		"scale statefulset main --replicas=1": "scale-down-keeps-quorum", "delete statefulset main": "statefulset-kept",
-		"delete service main-headless": "dependency-kept", "delete namespace " + c.Namespace: "dependency-kept",
+		"delete service main-headless": "dependency-kept", "delete service main": "dependency-kept",
+		"delete namespace " + c.Namespace: "dependency-kept",
 	} {
 		refused(t, c.Etcd, line, rule)
 	}
@@ -265,7 +322,7 @@ func TestChartRollingUpdate(t *testing.T) {
 	for name, isProtected := range map[string]bool{"protected": true, "unprotected": false} {
 		both.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				c := installChart(t, "update-"+name, "certified")
+				c := installChart(t, "update-"+name, "minimal")
 				if isProtected {
 					c.protect()
 				}
@@ -292,18 +349,39 @@ func TestChartsWithHelm(t *testing.T) {
 		must(t, err)
 		stop := sync.OnceValue(w.Stop)
 		defer func() { must(t, stop()) }()
+		objects := func() string {
+			return kubectl(t, "-n", c.Namespace, "get", "sts,services,configmaps,serviceaccounts,pdb,networkpolicies", "-o", "name")
+		}
+		before := objects()
 		if result := tryHelm(t, "uninstall", c.Name, "-n", c.Namespace); result.Code == 0 {
 			t.Fatalf("helm uninstall has succeeded: %s", result.Stdout)
 		}
+		if after := objects(); after != before {
+			t.Errorf("a refused uninstallation has left\n%sof\n%s", after, before)
+		}
+		wantNoOutage(t, w)
 		c.follow(commands[2:]...)
-		w.LongestPause() // The Service for clients was gone.
-		c.helm("upgrade", "revision=second")
+
+		c.helm("upgrade", "hasExtraConfig=true")
 		c.settle()
-		c.helm("upgrade", "replicas=4")
+		refused(t, c.Etcd, "delete configmap main-extra --dry-run=server", "dependency-kept")
+		c.helm("upgrade", "hasExtraConfig=false")
+		if after := objects(); after != before {
+			t.Errorf("an upgrade that drops a ConfigMap has left\n%sinstead of\n%s", after, before)
+		}
 		c.settle()
-		result := tryHelm(t, c.helmArguments("upgrade", "replicas=2")...)
-		if result.Code == 0 || !strings.Contains(result.Stderr, "(scale-down-keeps-quorum)") {
-			t.Errorf("a scale-down from four to two gives %+v", result)
+
+		if !c.hasScripts() {
+			c.addMember(3)
+		}
+		c.helm("upgrade", "replicas=4", "clusterState=existing")
+		c.settle()
+		// The Job of that manner would remove the members first.
+		if c.manner != "pruning" {
+			result := tryHelm(t, c.helmArguments("upgrade", "replicas=2")...)
+			if result.Code == 0 || !strings.Contains(result.Stderr, "(scale-down-keeps-quorum)") {
+				t.Errorf("a scale-down from four to two gives %+v", result)
+			}
 		}
 		must(t, c.checkMembers(t.Context(), 4))
 		goesOn(t, w, 5)
@@ -360,12 +438,22 @@ func TestChartWithoutQuorumOrWebhook(t *testing.T) {
 	for _, pod := range members(t, c.Etcd)[1:] {
 		must(t, shared.FreezeProcess(t.Context(), pod.Spec.NodeName, pod.Status.ContainerStatuses[0].ContainerID))
 	}
-	admitted(t, c.Etcd, "wait externaletcd/main --for=condition=Protected=False --timeout=2m")
+	// To the manager, that looks like a partition from two members that serve.
+	admitted(t, c.Etcd, "wait externaletcd/main --for=condition=Quorate=Unknown --timeout=2m")
+	c.awaitAdmitted("delete pod main-0 --dry-run=server")
+	refused(t, c.Etcd, "delete pod main-1 --dry-run=server", "member-needed")
+	refused(t, c.Etcd, "scale statefulset main --replicas=0 --dry-run=server", "scale-down-keeps-quorum")
+
+	// Once one of them is known to be down, so is the quorum.
+	t.Cleanup(func() { kubectlLater(t, "uncordon", "-l", "kubernetes.io/hostname") })
+	skipProtection(t, c.Etcd, "pod/main-1")
+	admitted(t, c.Etcd, "cordon -l kubernetes.io/hostname", "delete pod main-1",
+		"wait externaletcd/main --for=condition=Quorate=False --timeout=2m")
 	refused(t, c.Etcd, "delete pvc data-main-0", "member-needed")
 	refused(t, c.Etcd, "scale statefulset main --replicas=1", "scale-down-keeps-quorum")
 	admitted(t, c.Etcd, "delete pod --all --dry-run=server", "scale statefulset main --replicas=0", "wait --for=delete pod --all --timeout=2m")
 	refused(t, c.Etcd, "delete pvc --all", "member-needed")
-	admitted(t, c.Etcd, "scale statefulset main --replicas=3")
+	admitted(t, c.Etcd, "uncordon -l kubernetes.io/hostname", "scale statefulset main --replicas=3")
 	c.settle()
 	goesOn(t, w, 5)
 

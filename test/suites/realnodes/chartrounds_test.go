@@ -81,6 +81,17 @@ func (w *chartWatch) overlaps() []string {
 	return slices.Clone(w.found)
 }
 
+// startDelay is the least time between a pod's creation and the lasting start of its member, according to the values files.
+func (c *chart) startDelay() time.Duration {
+	switch {
+	case !c.hasScripts():
+		return 0
+	case c.manner == "pruning":
+		return 5 * time.Second
+	}
+	return 2 * time.Second
+}
+
 // The seed fixes the requests, but not which of them win.
 func TestChartsUnderRandomDisruptions(t *testing.T) {
 	twoWebhooks(t)
@@ -88,10 +99,10 @@ func TestChartsUnderRandomDisruptions(t *testing.T) {
 	t.Logf("%s=%d %s=%d", roundsVariable, rounds, roundsSeedVariable, seed)
 	eachManner(t, "rounds", func(c *chart) {
 		random := rand.New(rand.NewPCG(uint64(seed), uint64(slices.Index(manners, c.manner)))) //nolint:gosec // The seed is positive.
-		w, pods := written(c.t, c.protect().Etcd), watchChart(c, 2*time.Second)
+		w, pods := written(c.t, c.protect().Etcd), watchChart(c, c.startDelay())
 		var admitted, refused int
 		var longest time.Duration
-		for round := range (rounds + 2) / 3 {
+		for round := range (rounds + len(manners) - 1) / len(manners) {
 			for _, answer := range c.playRound(random, round%8 == 3) {
 				if answer.Err == nil {
 					admitted++
@@ -115,9 +126,13 @@ func (c *chart) playRound(random *rand.Rand, duringUpdate bool) []disrupt.Answer
 	for range random.IntN(3) {
 		ordinals = append(ordinals, random.IntN(3))
 	}
+	actions := []disrupt.Action{disrupt.DeletePod, disrupt.DeletePod, disrupt.Evict, disrupt.Evict}
+	if c.hasScripts() && c.manner != "pruning" { // The other members need a repair after that, which TestChartRepairs makes.
+		actions = append(actions, disrupt.DeletePVC)
+	}
 	var requests []disrupt.Request
 	for _, ordinal := range ordinals {
-		action := []disrupt.Action{disrupt.DeletePod, disrupt.DeletePod, disrupt.Evict, disrupt.Evict, disrupt.DeletePVC}[random.IntN(5)]
+		action := actions[random.IntN(len(actions))]
 		requests = append(requests, disrupt.Request{Action: action, Namespace: c.Namespace, Member: fmt.Sprint("main-", ordinal)})
 	}
 	if duringUpdate {

@@ -59,14 +59,9 @@
   verbs: [delete, deletecollection]
   harmless: Kubernetes recreates them.
 - resources: [services]
-  names: -headless$
   verbs: [delete, deletecollection]
   refused: dependency-kept
-- resources: [services]
-  names: ^main$
-  verbs: [delete, deletecollection]
-  accepted: The members do not need the Service for clients, and Helm recreates it.
-- resources: [configmaps, secrets, serviceaccounts, services]
+- resources: [configmaps, secrets, serviceaccounts, services, networkpolicies.networking.k8s.io]
   verbs: [patch, update]
   accepted: This is how the chart is upgraded.
 - resources: [poddisruptionbudgets.policy]
@@ -78,6 +73,9 @@
   request: {spec: {minAvailable: 0}}
   harmless: The webhook checks evictions, whatever the chart's PDB allows.
   stays: true
+- resources: [networkpolicies.networking.k8s.io]
+  verbs: [delete, deletecollection]
+  accepted: An upgrade can drop it. It is kept only after a refused uninstallation.
 - resources: [leases.coordination.k8s.io]
   verbs: [delete, deletecollection, patch, update]
   accepted: The Leases of the Nodes and of the reservations are the same as for an Etcd.

@@ -1,2 +1,3 @@
-# In the manner of Kamaji's chart: client certificates, and no readiness probe. The test sets tls.ca, tls.crt and tls.key.
-tls: {ca: "", crt: "", key: ""}
+# In the manner of Kamaji's chart: as plain.yaml, but without probes, and with client certificates. The test sets tls.
+upstreamImage: example.com/etcd:1
+podManagementPolicy: OrderedReady

@@ -1,5 +1,5 @@
-# In the manner of Bitnami's chart. Its probe succeeds too early.
+# In the manner of Bitnami's chart up to version 10. Its probe succeeds too early.
 password: kept
-hasProbe: true
+probe: early
 hasBudget: true
 removesMemberOnStop: true
