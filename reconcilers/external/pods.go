@@ -11,17 +11,19 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/members"
+	"github.com/quorate/quorate/guard/startup"
 	"github.com/quorate/quorate/internal/admission/external"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/etcd"
 )
 
-// An answer is steady once it has outlasted the temporary etcd that Bitnami's start script runs for three seconds. That takes longer on a
-// busy node, and so may an election, so an answer that the pod's own probe does not bear out needs more time.
+// An answer is steady once it has outlasted an election, and the temporary etcd of a start script. Bitnami's runs for three seconds, but
+// for 20 on a busy node. Plain etcd cannot wait as long, because a liveness probe may keep restarting it while its database is full.
 const (
 	steadyWhenReadyAfter = 5 * time.Second
 	steadyAfter          = 15 * time.Second
+	steadyInScriptAfter  = time.Minute
 )
 
 // dataUID identifies what holds a pod's data. It is empty if there is none, and for a hostPath volume.
@@ -92,8 +94,11 @@ func (a answer) record(now metav1.Time) v1alpha1.ExternalEtcdPod {
 		p.Since, p.Steady = now, false
 	}
 	needed := steadyAfter
-	if a.kind == v1alpha1.AnswerMember && conditions.IsPodReady(a.pod) {
+	switch isReady := conditions.IsPodReady(a.pod); {
+	case isReady && a.kind == v1alpha1.AnswerMember:
 		needed, p.Steady = steadyWhenReadyAfter, p.Steady || members.HasBeenReady(a.pod, now.Time)
+	case !isReady && a.kind != v1alpha1.AnswerNoLeader && startup.OfPod(a.pod).Launcher != startup.Direct:
+		needed = steadyInScriptAfter
 	}
 	p.Steady = p.Steady || now.Sub(p.Since.Time).Abs() >= needed
 	if a.ClusterID != 0 {

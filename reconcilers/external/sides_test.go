@@ -101,14 +101,18 @@ func TestSplitThatIsOlderThanTheExternalEtcdProtectsTheHigherRevision(t *testing
 }
 
 func TestRestartedMemberIsCountedOnOnlyOnceItsAnswerLasts(t *testing.T) {
-	w, pod := newWorld(t), &corev1.Pod{}
-	w.check(0)
-	must(t, w.Live.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "etcd-1"}, pod))
-	pod.Status.Conditions[0].Status, pod.Status.ContainerStatuses = corev1.ConditionFalse, []corev1.ContainerStatus{{RestartCount: 1}}
-	must(t, w.Client.Status().Update(t.Context(), pod))
-	w.want(w.check(time.Second), degraded, allHealthy)
-	w.want(w.check(steadyAfter-time.Second), degraded, allHealthy)
-	w.want(w.check(time.Second), allWell, allHealthy)
+	for command, needed := range map[string]time.Duration{"etcd": 15 * time.Second, "/start.sh": time.Minute} {
+		w, pod := newWorld(t), &corev1.Pod{}
+		w.check(0)
+		must(t, w.Live.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "etcd-1"}, pod))
+		pod.Spec.Containers = []corev1.Container{{Name: "etcd", Command: []string{command}}}
+		must(t, w.Client.Update(t.Context(), pod))
+		pod.Status.Conditions[0].Status, pod.Status.ContainerStatuses = corev1.ConditionFalse, []corev1.ContainerStatus{{RestartCount: 1}}
+		must(t, w.Client.Status().Update(t.Context(), pod))
+		w.want(w.check(time.Second), degraded, allHealthy)
+		w.want(w.check(needed-time.Second), degraded, allHealthy)
+		w.want(w.check(time.Second), allWell, allHealthy)
+	}
 }
 
 func TestObjectsThatSelectThePodsAreListed(t *testing.T) {
