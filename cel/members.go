@@ -64,8 +64,9 @@ func (v *gateVars) clusterValue() ref.Val {
 	if v.cluster != nil {
 		return v.cluster
 	}
-	decoded, err := v.request.Members, error(nil)
+	decoded := v.request.Members
 	if decoded == nil {
+		var err error
 		if decoded, err = v.decodeMembers(); err != nil {
 			return types.WrapErr(err)
 		}

@@ -93,7 +93,8 @@ func TestWhatTheManagerCannotSeeIsNotDown(t *testing.T) {
 			s.makeUnready(1, 2)
 			s.Pods[1].Status.ContainerStatuses, s.Pods[2].Status.ContainerStatuses = nil, nil
 		}, "counted down down lost"},
-		{"the probes have the old password too", func(s *State) { s.answer(denied, denied, denied); s.makeUnready(0, 1, 2) }, "counted counted counted"},
+		{"the probes have the old password too", func(s *State) { s.answer(denied, denied, denied); s.makeUnready(0, 1, 2) },
+			"counted counted counted"},
 		{"a pod is silent beside two that deny access", func(s *State) { s.answer(denied, denied, none) }, "counted counted maybe"},
 		{"one has no leader", func(s *State) { s.answer(noLeader, none, none) }, "down maybe maybe"},
 		{"it confirms that an unready pod is down", func(s *State) { s.answer(noLeader, none, none); s.makeUnready(1) }, "down down maybe lost"},
@@ -102,9 +103,11 @@ func TestWhatTheManagerCannotSeeIsNotDown(t *testing.T) {
 			s.answer(noLeader, noLeader, none)
 			s.External.Status.Pods[0].Steady, s.External.Status.Pods[1].Steady = false, false
 		}, "maybe maybe maybe"},
-		{"those answers are outdated", func(s *State) { s.answer(noLeader, noLeader, none); s.Now = noon.Add(MaxStatusAge) }, "counted counted counted"},
+		{"those answers are outdated", func(s *State) { s.answer(noLeader, noLeader, none); s.Now = noon.Add(MaxStatusAge) },
+			"counted counted counted"},
 		{"a pod has restarted since", func(s *State) { s.Pods[2].Status.ContainerStatuses[0].RestartCount++ }, "counted counted maybe"},
-		{"a pod has other data", func(s *State) { s.answer(denied, denied, denied); s.External.Status.Pods[2].Diverged = true }, "counted counted maybe"},
+		{"a pod has other data", func(s *State) { s.answer(denied, denied, denied); s.External.Status.Pods[2].Diverged = true },
+			"counted counted maybe"},
 		{"the list is longer than the cluster", func(s *State) {
 			s.answer(none, none, none)
 			s.StatefulSet.Spec.Replicas, s.Pods = new(int32(1)), s.Pods[:1]

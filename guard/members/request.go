@@ -120,7 +120,8 @@ func stopsPod(old, changed *corev1.Node, pod *corev1.Pod) bool {
 // toleratesForGood is false beside a toleration with tolerationSeconds, which only delays the eviction.
 func toleratesForGood(pod *corev1.Pod, taint corev1.Taint) (isTolerated bool) {
 	for _, t := range pod.Spec.Tolerations {
-		hasValue := t.Operator == corev1.TolerationOpExists || (t.Operator == "" || t.Operator == corev1.TolerationOpEqual) && t.Value == taint.Value
+		hasValue := t.Operator == corev1.TolerationOpExists ||
+			(t.Operator == "" || t.Operator == corev1.TolerationOpEqual) && t.Value == taint.Value
 		if hasValue && (t.Effect == "" || t.Effect == taint.Effect) && (t.Key == "" || t.Key == taint.Key) {
 			if t.TolerationSeconds != nil {
 				return false

@@ -59,7 +59,8 @@ func (s *State) reservedObject(c Cluster, m Member) types.UID {
 			return pod
 		}
 	case *corev1.PersistentVolumeClaim:
-		if m.IsDisrupted && slices.ContainsFunc(s.PVCs, func(c *corev1.PersistentVolumeClaim) bool { return c.Name == old.Name && c.UID == old.UID }) {
+		isSent := func(c *corev1.PersistentVolumeClaim) bool { return c.Name == old.Name && c.UID == old.UID }
+		if m.IsDisrupted && slices.ContainsFunc(s.PVCs, isSent) {
 			return old.UID
 		}
 	case *corev1.PersistentVolume:

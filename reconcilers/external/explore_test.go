@@ -99,7 +99,9 @@ func (s truth) attempts(state *members.State) (all []attempt) {
 		stop("delete "+pod.Spec.NodeName, "v1/nodes", &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: pod.Spec.NodeName}}, nil, i)
 	}
 	for i, pvc := range state.PVCs {
-		all = append(all, attempt{Request: members.Request{Old: pvc}, name: "delete " + pvc.Name, resource: "v1/persistentvolumeclaims", erased: []int{i}})
+		all = append(all, attempt{
+			Request: members.Request{Old: pvc}, name: "delete " + pvc.Name, resource: "v1/persistentvolumeclaims", erased: []int{i},
+		})
 	}
 	var stopped []int
 	for replicas := len(s.pods) - 1; replicas >= 0; replicas-- {
@@ -147,7 +149,8 @@ func (x *exploration) send(s truth, state members.State, sent ...attempt) (isAdm
 		names, stopped, erased = append(names, a.name), append(stopped, a.stopped...), append(erased, a.erased...)
 	}
 	fail := func(what string) {
-		x.t.Fatalf("%+v: %s: %s; the verdict is %+v, and the members are %+v", s, strings.Join(names, ", then "), what, verdict, members.Of(&state))
+		x.t.Fatalf("%+v: %s: %s; the verdict is %+v, and the members are %+v",
+			s, strings.Join(names, ", then "), what, verdict, members.Of(&state))
 	}
 	if x.requests++; verdict.Outcome != cel.Allow {
 		for _, f := range verdict.Findings {

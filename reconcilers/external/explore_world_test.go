@@ -153,7 +153,8 @@ type modelEtcd struct {
 
 func (m modelEtcd) listed() (all []etcd.Listed) {
 	for i := range m.pods {
-		all = append(all, etcd.Listed{ID: uint64(i + 1), Name: fmt.Sprint("etcd-", i), PeerURLs: []string{fmt.Sprintf("http://etcd-%d.peers:2380", i)}})
+		name := fmt.Sprint("etcd-", i)
+		all = append(all, etcd.Listed{ID: uint64(i + 1), Name: name, PeerURLs: []string{"http://" + name + ".peers:2380"}})
 	}
 	return all
 }

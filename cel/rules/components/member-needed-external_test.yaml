@@ -111,7 +111,8 @@ cases:
     pods: [*p0, *p1, *p2, &p3 {metadata: {name: etcd-3}, status: *up}]
     pvcs: &five [*c0, *c1, *c2, {metadata: {name: disk-etcd-3}}, {metadata: {name: disk-etcd-4}}]
 - name: one pod of five while the members are unknown
-  live: {external: *unknown, statefulSet: {spec: {replicas: 5}}, pods: [*p0, *p1, *p2, *p3, {metadata: {name: etcd-4}, status: *up}], pvcs: *five}
+  live: {external: *unknown, statefulSet: {spec: {replicas: 5}},
+    pods: [*p0, *p1, *p2, *p3, {metadata: {name: etcd-4}, status: *up}], pvcs: *five}
   expect: allow
 - name: a second pod of five that the others can spare
   live:
@@ -197,11 +198,15 @@ cases:
   live: {external: {status: {membersCheckedAt: null, members: [*m0, *outside0, *outside1]}}, statefulSet: {spec: {replicas: 1}}}
   expect: deny
   messageContains: members are unknown
-- {<<: *pvc, name: the PVC of a member that a hook has removed, live: {external: &alone {status: {members: [*m1]}}, pods: [*p1]}, expect: allow}
+- {<<: *pvc, name: the PVC of a member that a hook has removed,
+  live: {external: &alone {status: {members: [*m1]}}, pods: [*p1]}, expect: allow}
 - {<<: *pvc, name: that PVC while its pod is ready, live: {external: *alone}, expect: deny}
-- {<<: *pvc, name: that PVC right after a scale-out, live: {external: *alone, statefulSet: {spec: {replicas: 4}}, pods: [*p1]}, expect: deny}
-- {<<: *pvc, name: that PVC while the voters have no quorum, live: {external: {status: {members: [*m1, *sick2]}}, pods: [*p1]}, expect: deny}
-- {<<: *pvc, name: that PVC beside a healthy voter outside, live: {external: {status: {members: [*m1, *outside0]}}, pods: [*p1]}, expect: allow}
+- {<<: *pvc, name: that PVC right after a scale-out,
+  live: {external: *alone, statefulSet: {spec: {replicas: 4}}, pods: [*p1]}, expect: deny}
+- {<<: *pvc, name: that PVC while the voters have no quorum,
+  live: {external: {status: {members: [*m1, *sick2]}}, pods: [*p1]}, expect: deny}
+- {<<: *pvc, name: that PVC beside a healthy voter outside,
+  live: {external: {status: {members: [*m1, *outside0]}}, pods: [*p1]}, expect: allow}
 - <<: *pvc
   name: that PVC while a voter without a pod is down
   live: {external: {status: {members: [*m1, *outside0, {<<: *outside1, healthy: false}]}}, pods: [*p1]}
@@ -270,7 +275,8 @@ cases:
   live: {external: {status: {pods: [{<<: *steady2, steady: false}]}}, pods: *failed-probe}
   expect: deny
 - name: another pod's etcd has restarted since it was found healthy
-  live: {external: {status: {pods: [*steady2]}}, pods: [*p0, *p1, {<<: *p2, status: {<<: *up, containerStatuses: [{name: etcd, restartCount: 1}]}}]}
+  live: {external: {status: {pods: [*steady2]}},
+    pods: [*p0, *p1, {<<: *p2, status: {<<: *up, containerStatuses: [{name: etcd, restartCount: 1}]}}]}
   expect: deny
 - name: another member's probe has failed since it was found healthy
   live:

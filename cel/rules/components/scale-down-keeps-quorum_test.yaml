@@ -109,7 +109,8 @@ cases:
   old: {spec: {replicas: 0}}
   live: {external: *leaderless, statefulSet: {spec: {replicas: 0}}, pods: []}
   expect: allow
-- {name: to zero without the password, patch: {spec: {replicas: 0}}, live: {external: *unknown}, expect: deny, messageContains: *unknown-message}
+- {name: to zero without the password, patch: {spec: {replicas: 0}},
+  live: {external: *unknown}, expect: deny, messageContains: *unknown-message}
 - {name: to zero with one ready pod, patch: {spec: {replicas: 0}}, live: {external: *unknown, pods: [*p0]}, expect: allow}
 - name: to zero with two ready pods
   patch: {spec: {replicas: 0}}
@@ -133,7 +134,8 @@ cases:
   live: {statefulSet: null}
   expect: deny
   messageContains: a2". To go ahead anyway, give it the annotation quorate.dev/skip-protection=true. (scale-down-keeps-quorum)
-- {name: a smaller StatefulSet finds no pods, old: {spec: {replicas: 1}}, live: {external: *leaderless, statefulSet: null, pods: []}, expect: allow}
+- {name: a smaller StatefulSet finds no pods, old: {spec: {replicas: 1}},
+  live: {external: *leaderless, statefulSet: null, pods: []}, expect: allow}
 - {name: the pods are missing for a moment, live: {pods: [*p0]}, expect: deny}
 - name: to zero with two ready pods of four
   old: {spec: {replicas: 4}}

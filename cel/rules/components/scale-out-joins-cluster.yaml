@@ -13,7 +13,8 @@ variables:
 - name: diverged
   expression: cluster.newPods.filter(p, p.isDiverged)
 - name: howToJoin
-  expression: "'Set that option to existing in the chart, and add one replica at a time. The status then says if its member has to be added.'"
+  expression: |
+    'Set that option to existing in the chart, and add one replica at a time. The status then says if its member has to be added.'
 - name: cause
   expression: |
     variables.diverged != []

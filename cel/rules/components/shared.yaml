@@ -81,7 +81,8 @@ variables:
     ' To go ahead anyway, first run "kubectl annotate %s%s/%s quorate.dev/skip-protection=true".'.format([
       has(oldSelf.metadata.namespace) ? '-n ' + oldSelf.metadata.namespace + ' ' : '', oldSelf.kind.lowerAscii(), oldSelf.metadata.name])
 - name: statefulSetOverride
-  expression: "live.statefulSet == null ? ' To go ahead anyway, give it the annotation quorate.dev/skip-protection=true.' : variables.override"
+  expression: |
+    live.statefulSet == null ? ' To go ahead anyway, give it the annotation quorate.dev/skip-protection=true.' : variables.override
 # The annotation chooses the data as ID@TIME, so that it counts for one dispute only.
 - name: choiceSuffix
   expression: "'@' + string(int(timestamp(live.etcd.status.repair.disputedSince)))"

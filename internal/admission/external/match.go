@@ -56,7 +56,8 @@ const (
 	lowersReplicas  = "object.spec.?replicas.orValue(0) < oldObject.spec.?replicas.orValue(0)"
 	changesReplicas = lowersReplicas + " || object.spec.?ordinals != oldObject.spec.?ordinals" +
 		" || object.spec.?persistentVolumeClaimRetentionPolicy != oldObject.spec.?persistentVolumeClaimRetentionPolicy"
-	changesPods             = "object.spec.?replicas.orValue(0) > oldObject.spec.?replicas.orValue(0) || object.spec.?template != oldObject.spec.?template"
+	changesPods = "object.spec.?replicas.orValue(0) > oldObject.spec.?replicas.orValue(0)" +
+		" || object.spec.?template != oldObject.spec.?template"
 	isStatefulSetController = "request.userInfo.username in " +
 		"['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager']"
 )

@@ -48,7 +48,10 @@ func TestPages(t *testing.T) {
 		}{
 			{"clusters", nil, []string{"paint-shop is not quorate", "6 clusters: 5 quorate, 1 not quorate", "Quorate, at risk", "Scaling out from 3 to 5", "Overdue 6 h"}},
 			{"cluster-down", []string{"Open paint-shop"}, []string{"until 2 of 3 voters respond", "quorate restore talos-offline", "paint-shop-2 Unhealthy since", "paint-shop-2 Unreachable"}},
-			{"cluster", []string{"factory"}, []string{"Voter failures tolerated: 1.", "worker-3 needs a reboot", "worker-3: It needs a reboot.", "factory-0 Healthy Voter, leader 3.6.16 612 MiB"}},
+			{"cluster", []string{"factory"}, []string{
+				"Voter failures tolerated: 1.", "worker-3 needs a reboot", "worker-3: It needs a reboot.",
+				"factory-0 Healthy Voter, leader 3.6.16 612 MiB",
+			}},
 			{"snapshots", []string{"factory", "Restore from backup"}, []string{"151 MiB 48 213 480", "Show 40 older snapshots"}},
 			{"plan-blocked", []string{"harbour", "Restore from backup", "Review the plan"}, []string{"Operation unfinished", "Could not inspect the snapshot and etcd"}},
 			{"operation-paused", []string{"harbour", op.Name}, []string{"The restore of harbour has stopped", "Paused at Wiping", "Release the restore"}},
