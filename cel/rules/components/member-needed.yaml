@@ -15,7 +15,7 @@ variables:
     : variables.keepsQuorum && variables.keepsOwnMajority
 # Without a quorum, a restart has nothing to lose. After a new CA, the clients get a quorum only once most pods have restarted.
 - name: isBroken
-  expression: cluster.isExternal && cluster.isQuorumLost || cluster.members.exists(m, m.isTarget && m.hasReplacedCA)
+  expression: cluster.isExternal && cluster.isQuorumLost || cluster.members.exists(m, m.hasReplacedCA)
 - name: looksDown
   expression: '!cluster.risksData && !variables.targets.exists(m, m.looksReady)'
 - name: externalCause
