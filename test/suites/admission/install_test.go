@@ -263,7 +263,7 @@ func TestChartValues(t *testing.T) {
 		}
 	}
 	for mode, want := range map[string]string{
-		"Deny": "11 webhooks, 1 that warn, policies: true", "Warn": "7 webhooks, 5 that warn, policies: false",
+		"Deny": "12 webhooks, 1 that warn, policies: true", "Warn": "7 webhooks, 5 that warn, policies: false",
 		"Off": "2 webhooks, 0 that warn, policies: false", "false": "2 webhooks, 0 that warn, policies: false",
 	} {
 		all := renderChart(t, "componentProtection="+mode)

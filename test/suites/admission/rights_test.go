@@ -62,7 +62,7 @@ var granted = map[string]string{
 	"storageclasses.storage.k8s.io":      "get list",
 	"resourcequotas.":                    "list",
 	"secrets.":                           "create get patch",
-	"networkpolicies.networking.k8s.io":  "create delete get patch",
+	"networkpolicies.networking.k8s.io":  "create delete get list patch",
 	"etcds/finalizers.quorate.dev":       "update",
 	"events.":                            "create",
 	"events.events.k8s.io":               "create list patch",
@@ -71,7 +71,7 @@ var granted = map[string]string{
 	"pods/eviction.":                   "create",
 	"daemonsets.apps":                  "get",
 	"volumeattachments.storage.k8s.io": "list",
-	"leases.coordination.k8s.io":       "create get update",
+	"leases.coordination.k8s.io":       "create get list update watch",
 
 	"validatingwebhookconfigurations.admissionregistration.k8s.io/quorate-gate":      "get patch",
 	"customresourcedefinitions.apiextensions.k8s.io/admissionrules.quorate.dev":      "get",
